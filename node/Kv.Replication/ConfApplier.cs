@@ -20,34 +20,22 @@ internal sealed class ConfApplier(StoreParts store, ConfState conf, Inbox inbox)
         store.Backend.Put(StoreBucket.Meta, ConfStates.Key, ConfStates.ToJson(conf));
     }
 
+    /// <param name="isNew">False if the page file of a snapshot already contains the entry. The change is applied all
+    /// the same, because the membership was set to that of the snapshot's own, earlier index.</param>
     public void Apply(in Entry entry, bool isNew, ForwardedRequests forwarded)
     {
         if (!ConfChangeCodec.TryDecode(entry.Data, out ConfChange? change))
             throw new RaftSafetyException($"Entry {entry.Id} holds a change of the membership that cannot be read.");
 
-        KvError error = isNew ? ApplyNew(change) : CheckApplied(change);
+        KvError error = store.Members.Apply((MemberChange)change.Type, change.Node.Value, change.Context.Span);
         ConfChangeV2 effective = error == KvError.None ? change.ToV2() : (change with { Node = NodeId.None }).ToV2();
         if (ConfChanger.TryApply(Conf, effective, out ConfState? next))
             Conf = next;
+        store.Backend.Put(StoreBucket.Meta, ConfStates.Key, ConfStates.ToJson(Conf));
         if (isNew)
-        {
-            store.Backend.Put(StoreBucket.Meta, ConfStates.Key, ConfStates.ToJson(Conf));
             store.Backend.SetConsistentIndex(entry.Index, entry.Term);
-        }
 
         inbox.Post(ReplicaEvent.ConfApplied(entry.Index, effective));
         (entry.Tag as ConfProposal ?? forwarded.Take(change.Id))?.Finish(error);
-    }
-
-    private KvError ApplyNew(ConfChange change) =>
-        store.Members.Apply((MemberChange)change.Type, change.Node.Value, change.Context.Span);
-
-    // A store that was sent may be further than the snapshot it came with: then it tells what became of the change, and
-    // only Raft has yet to hear of it.
-    private KvError CheckApplied(ConfChange change)
-    {
-        bool isThere = store.Members.Find(change.Node.Value) is not null;
-        bool isDone = isThere != (change.Type == ConfChangeType.RemoveNode);
-        return isDone ? KvError.None : KvError.MemberNotFound;
     }
 }

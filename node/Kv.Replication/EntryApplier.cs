@@ -7,7 +7,7 @@ namespace Kv.Replication;
 /// <summary>The apply lane: applies the committed entries of a turn, answers the proposals among them, and keeps the
 /// index of the last entry in the very batch that holds its effects. Entries that the store holds already (it was
 /// further than the log's snapshot when the node started, or than the one that was installed) change nothing but the
-/// membership that Raft has.
+/// membership.
 /// <para>A snapshot from the leader is installed here too, in its turn. Nothing is applied meanwhile, while reads and
 /// the other lanes go on; proposals that it covers run out of time, as nobody can say what became of
 /// them.</para></summary>
@@ -88,7 +88,10 @@ public sealed class EntryApplier(
         }
 
         if (!isNew)
+        {
+            store.Members.Replay(entry.Data.Span);
             return;
+        }
 
         Proposal? proposal = Claim(entry);
         proposal?.Trace?.OnApplying(entry.Term, entry.Index);

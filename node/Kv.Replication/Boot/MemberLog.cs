@@ -150,10 +150,14 @@ public static class MemberLog
     private static IReadOnlyList<string> Repair(Backend backend, RecoveredMembership membership)
     {
         IReadOnlyList<string> repairs = new MemberBook(backend).Repair(membership.Members);
-        byte[] conf = ConfStates.ToJson(membership.Conf);
-        if (backend.TryGet(StoreBucket.Meta, ConfStates.Key, out byte[] stored) && !stored.AsSpan().SequenceEqual(conf))
-            backend.Put(StoreBucket.Meta, ConfStates.Key, conf);
-        return repairs;
+        using StoreSnapshot store = backend.BeginSnapshot();
+        if (ConfStates.Stored(store) is not { } stored || stored.Equals(membership.Conf))
+            return repairs;
+        if (membership.Conf.Voters.Count == 0)
+            backend.Delete(StoreBucket.Meta, ConfStates.Key);
+        else
+            backend.Put(StoreBucket.Meta, ConfStates.Key, ConfStates.ToJson(membership.Conf));
+        return [.. repairs, "the stored ConfState named other voters or learners"];
     }
 
     private static RestoredState Restore(LogContents contents, Entry[] entries, ConfState conf, ulong applied)

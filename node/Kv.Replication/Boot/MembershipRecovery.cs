@@ -39,16 +39,16 @@ public static class MembershipRecovery
         V2Document? document = file is null ? null : TryRead(file.Document);
         if (contents.From.Index > 0 && document is null)
         {
-            // etcd 3.8 writes no such files, and a person may have deleted them.
+            // The .snap file was deleted or is damaged.
             ConfState known = ConfStates.AtApplied(contents, entries, backend, applied);
-            var requests = new MembershipReplay(Fit(stored, known, stored), new V2Keys());
+            var requests = new MembershipReplay(Fit(stored, known, stored), new V2Keys(), stored);
             Replay(requests, entries, applied: 0);
             return new RecoveredMembership(known, requests.Members, requests.Keys);
         }
 
         ConfState conf = file is null ? ConfState.Empty : ConfStates.FromLog(file.Members);
         MemberList start = document is null ? MemberList.Empty : Fit(document, conf, stored);
-        var replay = new MembershipReplay(start, document?.Keys ?? new V2Keys());
+        var replay = new MembershipReplay(start, document?.Keys ?? new V2Keys(), stored);
         conf = Replay(replay, entries, applied, conf);
         MemberList members = replay.Members with
         {
@@ -61,7 +61,17 @@ public static class MembershipRecovery
     /// <summary>The membership that a snapshot from the leader came with; <paramref name="stored"/> is what its page
     /// file says.</summary>
     public static MemberList Of(Snapshot snapshot, MemberList stored) =>
-        TryRead(snapshot.Data) is { } document ? Fit(document, snapshot.Conf, stored) : Fit(stored, snapshot.Conf, stored);
+        TryRead(snapshot.Data) is { } document
+            ? Fit(document, snapshot.Conf, stored)
+            : Fit(stored, snapshot.Conf, stored);
+
+    /// <summary>The same at the index of the page file, if that is later than the message's: the page file has the
+    /// newer names and URLs, and <paramref name="conf"/> says who is in the cluster by then.</summary>
+    public static MemberList After(Snapshot snapshot, ConfState conf, MemberList stored)
+    {
+        MemberList earlier = Of(snapshot, stored);
+        return Fit(stored with { Removed = stored.Removed.Union(earlier.Removed).ToHashSet() }, conf, earlier);
+    }
 
     /// <summary>The document of a <c>.snap</c> file or of a snapshot message; null if there is none, or none that can
     /// be read.</summary>
@@ -84,23 +94,31 @@ public static class MembershipRecovery
         {
             Members = document.Members,
             Removed = document.Removed,
+            Surplus = document.Surplus,
             Version = stored.Version.Length > 0 ? stored.Version : document.Version,
         },
         conf,
         stored);
 
     // Raft knows who is in and who votes, the list knows their names and URLs.
-    private static MemberList Fit(MemberList list, ConfState conf, MemberList stored) => list with
+    private static MemberList Fit(MemberList list, ConfState conf, MemberList fallback)
     {
-        Members =
+        ClusterMember[] members =
         [
             .. conf.Voters.Concat(conf.VotersOutgoing).Concat(conf.Learners).Distinct().Order()
-                .Select(id => (list.Find(id.Value) ?? stored.Find(id.Value) ?? Nameless(id)) with
+                .Select(id => (list.Find(id.Value) ?? fallback.Find(id.Value) ?? Nameless(id)) with
                 {
                     IsLearner = conf.Learners.Contains(id),
                 }),
-        ],
-    };
+        ];
+        HashSet<ulong> ids = [.. members.Select(static member => member.Id)];
+        return list with
+        {
+            Members = members,
+            Removed = list.Removed.Except(ids).ToHashSet(),
+            Surplus = [.. list.Surplus.Where(each => !ids.Contains(each.Id) && !list.Removed.Contains(each.Id))],
+        };
+    }
 
     private static ClusterMember Nameless(NodeId id) => new(id.Value, [], IsLearner: false, Name: "", ClientUrls: []);
 

@@ -120,11 +120,11 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
             return (told, null);
         if (LaterConf(told.Conf, store) is not { } conf)
         {
-            return (told, "the members changed while the snapshot was taken, and its page file does not tell them "
-                + "apart; the leader will send another");
+            return (told, "the membership changed while the snapshot was taken, and the records of it in the page "
+                + "file disagree; the leader will send another snapshot");
         }
 
-        MemberList members = MembershipRecovery.Of(told with { Conf = conf }, store.Members);
+        MemberList members = MembershipRecovery.After(told, conf, store.Members);
         return (new Snapshot(new EntryId(store.Term, store.Index), conf, members.ToV2StoreJson()), null);
     }
 

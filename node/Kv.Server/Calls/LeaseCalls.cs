@@ -32,6 +32,7 @@ internal sealed class LeaseCalls(
 
         if (request.ID == 0)
             request.ID = NewId();
+        request.TTL = book.GrantedTtl(request.TTL);
         LeaseGrantResponse response =
             await log.ProposeAsync<LeaseGrantResponse>(new InternalRaftRequest { LeaseGrant = request }, caller);
         response.Header = headers.Now();

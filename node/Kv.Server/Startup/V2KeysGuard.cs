@@ -16,8 +16,8 @@ internal sealed class V2KeysGuard(bool isOff)
             return;
         string count = keys.Count == 1 ? "1 key" : keys.Count.ToString(CultureInfo.InvariantCulture) + " keys";
         throw new BootstrapException(
-            $"{place} holds {count} of etcd's API v2, the first is {first}. kv-node does not serve API v2 and would drop "
-            + "them. To export them, run etcd 3.5 with --enable-v2 on that data and read "
+            $"{place} holds {count} of etcd's API v2, the first is {first}. kv-node does not serve API v2 "
+            + "and would drop them. To export them, run etcd 3.5 with --enable-v2 on that data and read "
             + "http://localhost:2379/v2/keys/?recursive=true. To start without them, set "
             + "--v2-deprecation=write-only-drop-data");
     }

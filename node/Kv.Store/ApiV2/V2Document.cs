@@ -10,6 +10,9 @@ namespace Kv.Store;
 public sealed record V2Document(
     IReadOnlyList<ClusterMember> Members, IReadOnlySet<ulong> Removed, string Version, V2Keys Keys)
 {
+    /// <summary>See <see cref="SurplusLearners"/>.</summary>
+    public IReadOnlyList<ClusterMember> Surplus { get; init; } = [];
+
     /// <exception cref="JsonException">It is no such tree.</exception>
     public static V2Document Read(ReadOnlySpan<byte> json) => MemberJson.Read(json, static document =>
     {
@@ -20,7 +23,12 @@ public sealed record V2Document(
             [.. Children(cluster, "members").Select(ReadMember).OrderBy(static member => member.Id)],
             Children(cluster, "removed_members").Select(ReadId).ToHashSet(),
             Value(cluster, "version"),
-            Find(root, "1") is { } clients ? V2Keys.Read(clients) : new V2Keys());
+            Find(root, "1") is { } clients ? V2Keys.Read(clients) : new V2Keys())
+        {
+            Surplus = Value(cluster, "surplus_learners") is { Length: > 0 } learners
+                ? SurplusLearners.Decode(Encoding.UTF8.GetBytes(learners))
+                : [],
+        };
     });
 
     private static ClusterMember ReadMember(JsonProperty node)

@@ -6,8 +6,8 @@ namespace Kv.Store;
 
 /// <summary>The keys that clients of etcd's API v2 have stored: those of a <c>.snap</c> file, then the requests of the
 /// log. kv-node does not serve them; it only has to notice them, so that it does not drop them without a word.
-/// <para>They are counted as etcd would. Two conditions are not checked, on an earlier value (when it was not stored
-/// by a plain request) and on an index: then the key counts as still there.</para></summary>
+/// <para>The count errs on the high side: if the outcome of a request depends on an index of the v2 store, which is not
+/// tracked here, its key counts as still there.</para></summary>
 public sealed class V2Keys
 {
     private const string Root = "/1";
@@ -68,16 +68,49 @@ public sealed class V2Keys
         switch (request.Method)
         {
             case "POST": // makes a new key below the path
-                _nodes[string.Create(CultureInfo.InvariantCulture, $"{path}/{request.ID:x}")] = node;
+                Put(request, string.Create(CultureInfo.InvariantCulture, $"{path}/{request.ID:x}"), node);
                 break;
-            case "PUT" when !MayOnlyUpdate(request) || _nodes.ContainsKey(path):
-                if (!(request is { HasPrevExist: true, PrevExist: false } && _nodes.ContainsKey(path)))
-                    _nodes[path] = node;
+            case "PUT":
+                Put(request, path, node);
                 break;
             case "DELETE" when IsMet(request, path):
-                Remove(path);
+                if (request.Recursive)
+                    Remove(path);
+                else if (_nodes.TryGetValue(path, out Node? known) && !known.IsDirectory)
+                    _nodes.Remove(path);
                 break;
         }
+    }
+
+    private void Put(Request request, string path, Node node)
+    {
+        if (!_nodes.TryGetValue(path, out Node? known))
+        {
+            if (MayOnlyUpdate(request))
+                return;
+            AddParents(path);
+            _nodes[path] = node;
+        }
+        else if (request.PrevIndex > 0)
+        {
+            long later = known.Expires == 0 || node.Expires == 0 ? 0 : Math.Max(known.Expires, node.Expires);
+            _nodes[path] = known with { Value = "", Expires = later };
+        }
+        else if (MayOnlyUpdate(request))
+        {
+            if (IsMet(request, path) && (!known.IsDirectory || node.Value.Length == 0))
+                _nodes[path] = node with { IsDirectory = known.IsDirectory };
+        }
+        else if (!known.IsDirectory && !request.HasPrevExist)
+        {
+            _nodes[path] = node;
+        }
+    }
+
+    private void AddParents(string path)
+    {
+        for (int end = path.LastIndexOf('/'); end > Root.Length; end = path.LastIndexOf('/', end - 1))
+            _nodes.TryAdd(path[..end], new Node(IsDirectory: true, Value: "", Expires: 0));
     }
 
     private static bool MayOnlyUpdate(Request request) =>

@@ -9,6 +9,7 @@ namespace Kv.Store;
 /// /0/members/(id)/attributes      {"name":...,"clientURLs":[...]}, once the member has started
 ///                /raftAttributes  {"peerURLs":[...]}
 ///   /removed_members/(id)         after the first removal
+///   /surplus_learners             only if there are any; see SurplusLearners
 ///   /version                      3.5.0
 /// /1
 /// </code>
@@ -26,13 +27,16 @@ public static class V2StoreJson
     ];
 
     public static byte[] Encode(IReadOnlyList<ClusterMember> members, IEnumerable<ulong> removed, string version) =>
+        Encode(new MemberList(members, removed.ToHashSet(), version, Downgrade: null));
+
+    public static byte[] Encode(MemberList list) =>
         MemberJson.Write(writer =>
         {
             writer.WriteStartObject();
             writer.WritePropertyName("Root");
             WriteDirectory(writer, "/", () =>
             {
-                WriteDirectory(writer, "0", "/0", () => WriteCluster(writer, members, removed, version));
+                WriteDirectory(writer, "0", "/0", () => WriteCluster(writer, list));
                 WriteDirectory(writer, "1", "/1", static () => { });
             });
             writer.WriteNumber("CurrentIndex", Index);
@@ -44,15 +48,14 @@ public static class V2StoreJson
             writer.WriteEndObject();
         });
 
-    private static void WriteCluster(
-        Utf8JsonWriter writer, IReadOnlyList<ClusterMember> members, IEnumerable<ulong> removed, string version)
+    private static void WriteCluster(Utf8JsonWriter writer, MemberList list)
     {
         WriteDirectory(writer, "members", "/0/members", () =>
         {
-            foreach (ClusterMember member in members)
+            foreach (ClusterMember member in list.Members)
                 WriteMember(writer, member);
         });
-        ulong[] gone = [.. removed.Order()];
+        ulong[] gone = [.. list.Removed.Order()];
         if (gone.Length > 0)
         {
             WriteDirectory(writer, "removed_members", "/0/removed_members", () =>
@@ -62,8 +65,10 @@ public static class V2StoreJson
             });
         }
 
-        if (version.Length > 0)
-            WriteFile(writer, "version", "/0/version", version);
+        if (list.Surplus.Count > 0)
+            WriteFile(writer, "surplus_learners", "/0/surplus_learners", Text(SurplusLearners.Encode(list.Surplus)));
+        if (list.Version.Length > 0)
+            WriteFile(writer, "version", "/0/version", list.Version);
     }
 
     private static void WriteMember(Utf8JsonWriter writer, ClusterMember member)

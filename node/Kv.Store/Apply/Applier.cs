@@ -3,8 +3,12 @@ using Google.Protobuf;
 
 namespace Kv.Store;
 
-/// <summary>Applies one request of the log to the store. The same entries make the same store on every member: nothing
-/// here looks at a clock, draws a number or depends on who waits for the answer. Runs on the apply lane.
+/// <summary>Applies one request of the log to the store. Runs on the apply lane.
+/// <para>The rule: the same entries make the same store on every member, whatever its flags, its release, its clock and
+/// the history of its files. What is decided here is decided from the entry and from what earlier entries made, never
+/// from a flag, a clock, a random number, the health of others or who waits for the answer. A check that needs one of
+/// those stands before the proposal, and what it found goes into the entry if applying needs it: the salt of a
+/// password, the time to live of a lease, the limit of learners.</para>
 /// <para>The order of the checks is etcd's: a corrupt cluster, then no space, then permission, then the request
 /// itself.</para></summary>
 public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)

@@ -3,7 +3,7 @@ namespace Kv.Store.Leases;
 /// <summary>One lease. What is replicated (its TTL, what remained of it at the last checkpoint, its keys) is changed by
 /// <see cref="LeaseBook"/> on the apply lane; when it ends is known to the leader alone and belongs to
 /// <see cref="LeaseClock"/>.</summary>
-internal sealed class Lease(long id, long ttl, long remainingTtl)
+internal sealed class Lease(long id, long loggedTtl, long ttl, long remainingTtl)
 {
     private long _remainingTtl = remainingTtl;
     private bool _isRevoked;
@@ -13,7 +13,11 @@ internal sealed class Lease(long id, long ttl, long remainingTtl)
 
     public long Id { get; } = id;
 
-    /// <summary>In seconds, as granted.</summary>
+    /// <summary>In seconds, as the log says: what is stored.</summary>
+    public long LoggedTtl { get; } = loggedTtl;
+
+    /// <summary>In seconds, as this member would count it: what the log says, or the shortest that its flags
+    /// allow.</summary>
     public long Ttl { get; } = ttl;
 
     /// <summary>Seconds that remained at the last checkpoint, for a new leader to go on from; 0 if there was none since

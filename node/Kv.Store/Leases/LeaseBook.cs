@@ -23,7 +23,8 @@ public sealed class LeaseBook : ILeaseAttachments
     private volatile ConcurrentDictionary<long, Lease> _leases;
 
     /// <param name="ttlMin">What a shorter lease is raised to, in seconds: one must outlive the election of a leader
-    /// who could keep it alive.</param>
+    /// who could keep it alive. It follows from a flag of this member, so it is never stored: it raises what this
+    /// member proposes and how it counts time.</param>
     public LeaseBook(Backend backend, long ttlMin)
     {
         _backend = backend;
@@ -55,7 +56,7 @@ public sealed class LeaseBook : ILeaseAttachments
         if (CheckTtl(ttl) is var error and not KvError.None)
             return error;
 
-        var lease = new Lease(id, grantedTtl, remainingTtl: 0);
+        var lease = new Lease(id, ttl, grantedTtl, remainingTtl: 0);
         if (!_leases.TryAdd(id, lease))
             return KvError.LeaseExists;
         Store(lease);
@@ -154,7 +155,7 @@ public sealed class LeaseBook : ILeaseAttachments
         from.ForEach(StoreBucket.Lease, (key, value) =>
         {
             Leasepb.Lease stored = Parse(from, key, value);
-            var lease = new Lease(stored.ID, GrantedTtl(stored.TTL), stored.RemainingTTL);
+            var lease = new Lease(stored.ID, stored.TTL, GrantedTtl(stored.TTL), stored.RemainingTTL);
             leases[stored.ID] = lease;
             Clock?.OnGranted(lease);
         });
@@ -165,7 +166,7 @@ public sealed class LeaseBook : ILeaseAttachments
     {
         Span<byte> key = stackalloc byte[sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(key, lease.Id);
-        var stored = new Leasepb.Lease { ID = lease.Id, TTL = lease.Ttl, RemainingTTL = lease.RemainingTtl };
+        var stored = new Leasepb.Lease { ID = lease.Id, TTL = lease.LoggedTtl, RemainingTTL = lease.RemainingTtl };
         _backend.Put(StoreBucket.Lease, key, stored.ToByteArray());
     }
 

@@ -54,8 +54,7 @@ public sealed class MemberBook
     public KvError Apply(MemberChange change, ulong id, ReadOnlySpan<byte> context)
     {
         KvError error = MembershipRules.Apply(_list, change, id, context, out MemberList next);
-        if (error == KvError.None)
-            Replace(next);
+        Replace(next);
         return error;
     }
 
@@ -64,14 +63,21 @@ public sealed class MemberBook
     public void SetAttributes(ulong id, string name, IReadOnlyList<string> clientUrls) =>
         Replace(_list.WithAttributes(id, name, clientUrls));
 
+    /// <summary>Applies a request to the members alone, because the rest of the store already contains it.</summary>
+    public void Replay(ReadOnlySpan<byte> entry)
+    {
+        var replay = new MembershipReplay(_list, new V2Keys(), stored: MemberList.Empty);
+        replay.Apply(entry, isApplied: true);
+        Replace(replay.Members);
+    }
+
     /// <summary>Makes this book and its buckets say what <paramref name="truth"/> says. Returns the differences in
     /// words; none if there were none.</summary>
     public IReadOnlyList<string> Repair(MemberList truth)
     {
         var stored = MemberList.Load(_backend);
         string[] differences = [.. MembershipDifferences.Describe(stored, truth)];
-        if (differences.Length > 0)
-            WriteRows(stored, truth);
+        WriteRows(stored, truth);
         _list = truth;
         return differences;
     }
@@ -136,6 +142,11 @@ public sealed class MemberBook
             if (!before.Removed.Contains(id))
                 _backend.Put(StoreBucket.MembersRemoved, MemberRows.KeyOf(id), RemovedValue);
         }
+
+        foreach (ulong id in before.Removed.Except(next.Removed))
+            _backend.Delete(StoreBucket.MembersRemoved, MemberRows.KeyOf(id));
+        if (!before.Surplus.SequenceEqual(next.Surplus))
+            SurplusLearners.Write(_backend, next.Surplus);
     }
 
     // The formats differ in this alone. One that is not written down is that of 3.5, and stays it.

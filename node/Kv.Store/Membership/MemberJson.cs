@@ -14,6 +14,9 @@ public static class MemberJson
     // Ours alone. etcd ignores fields that it does not know.
     private const string LearnersMaxName = "learnersMax";
 
+    // Each segment of an API v2 key takes two levels in a .snap file. Go reads as many.
+    private const int DepthMax = 10_000;
+
     public static byte[] Encode(ClusterMember member) => Write(writer =>
     {
         writer.WriteStartObject();
@@ -69,12 +72,7 @@ public static class MemberJson
         ClusterMember member = Read(json, root =>
         {
             promotes = TryGet(root, "isPromote", out JsonElement promote) && promote.GetBoolean();
-            return new ClusterMember(
-                TryGet(root, "id", out JsonElement id) ? id.GetUInt64() : 0,
-                ReadList(root, "peerURLs"),
-                TryGet(root, "isLearner", out JsonElement learner) && learner.GetBoolean(),
-                TryGet(root, "name", out JsonElement name) ? name.GetString()! : "",
-                ReadList(root, "clientURLs"));
+            return Decode(root);
         });
         isPromotion = promotes;
         return member;
@@ -90,7 +88,7 @@ public static class MemberJson
     /// for.</exception>
     public static T Read<T>(ReadOnlySpan<byte> json, Func<JsonElement, T> read)
     {
-        var reader = new Utf8JsonReader(json);
+        var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = DepthMax });
         using var document = JsonDocument.ParseValue(ref reader);
         _ = reader.Read(); // throws if anything follows
         try
@@ -107,6 +105,13 @@ public static class MemberJson
     /// <summary>Null is as good as absent, as in Go.</summary>
     public static bool TryGet(JsonElement root, string name, out JsonElement value) =>
         root.TryGetProperty(name, out value) && value.ValueKind != JsonValueKind.Null;
+
+    internal static ClusterMember Decode(JsonElement root) => new(
+        TryGet(root, "id", out JsonElement id) ? id.GetUInt64() : 0,
+        ReadList(root, "peerURLs"),
+        TryGet(root, "isLearner", out JsonElement learner) && learner.GetBoolean(),
+        TryGet(root, "name", out JsonElement name) ? name.GetString()! : "",
+        ReadList(root, "clientURLs"));
 
     internal static byte[] Write(Action<Utf8JsonWriter> write)
     {

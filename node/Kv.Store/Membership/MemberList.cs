@@ -10,13 +10,19 @@ public sealed record MemberList(
 {
     public static MemberList Empty { get; } = new([], new HashSet<ulong>(), Version: "", Downgrade: null);
 
+    /// <summary>See <see cref="SurplusLearners"/>. Oldest first.</summary>
+    public IReadOnlyList<ClusterMember> Surplus { get; init; } = [];
+
     /// <summary>Reads the buckets <c>members</c>, <c>members_removed</c> and <c>cluster</c>.</summary>
     /// <exception cref="Kv.Storage.CorruptDataException">A row of the buckets is damaged.</exception>
     internal static MemberList Load(IBucketReader from) => new(
         MemberRows.ReadMembers(from),
         MemberRows.ReadRemoved(from),
         MemberRows.ReadVersion(from),
-        MemberRows.ReadDowngrade(from));
+        MemberRows.ReadDowngrade(from))
+    {
+        Surplus = SurplusLearners.Read(from),
+    };
 
     public ClusterMember? Find(ulong id)
     {
@@ -33,19 +39,29 @@ public sealed record MemberList(
     public MemberList With(ClusterMember member) => this with
     {
         Members = [.. Members.Where(other => other.Id != member.Id).Append(member).OrderBy(other => other.Id)],
+        Surplus = SurplusLearners.Except(this, member.Id),
     };
 
     public MemberList Without(ulong id) => this with
     {
         Members = [.. Members.Where(member => member.Id != id)],
         Removed = new HashSet<ulong>(Removed) { id },
+        Surplus = SurplusLearners.Except(this, id),
     };
 
     /// <summary>Stores what a member published about itself when it started. A member that was removed meanwhile is
     /// ignored.</summary>
     public MemberList WithAttributes(ulong id, string name, IReadOnlyList<string> clientUrls) =>
-        Find(id) is { } member ? With(member with { Name = name, ClientUrls = clientUrls }) : this;
+        Change(id, member => member with { Name = name, ClientUrls = clientUrls });
+
+    /// <summary>Changes a member or a surplus learner; ignores any other id.</summary>
+    internal MemberList Change(ulong id, Func<ClusterMember, ClusterMember> change)
+    {
+        if (Find(id) is { } member)
+            return With(change(member));
+        return SurplusLearners.Find(this, id) is { } learner ? SurplusLearners.With(this, change(learner)) : this;
+    }
 
     /// <summary>The membership in the format of a <c>.snap</c> file.</summary>
-    public byte[] ToV2StoreJson() => V2StoreJson.Encode(Members, Removed, Version);
+    public byte[] ToV2StoreJson() => V2StoreJson.Encode(this);
 }

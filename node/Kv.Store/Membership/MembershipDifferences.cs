@@ -19,6 +19,9 @@ internal static class MembershipDifferences
             if (!stored.Removed.Contains(id) && stored.Find(id) is null)
                 yield return $"member {MemberIds.ToText(id)} was removed";
         }
+
+        foreach (ulong id in stored.Removed.Except(truth.Removed).Order())
+            yield return $"member {MemberIds.ToText(id)} was not removed from this cluster";
     }
 
     private static string Describe(ClusterMember? stored, ClusterMember truth)

@@ -5,7 +5,8 @@ namespace Kv.Store;
 
 /// <summary>Applies entries of the log to a membership in memory, without a store: how a start finds out who was in the
 /// cluster at the last applied entry, and which keys of API v2 there are.</summary>
-public sealed class MembershipReplay(MemberList start, V2Keys keys)
+/// <param name="stored">The membership in the page file that contains these entries.</param>
+public sealed class MembershipReplay(MemberList start, V2Keys keys, MemberList stored)
 {
     public MemberList Members { get; private set; } = start;
 
@@ -15,8 +16,11 @@ public sealed class MembershipReplay(MemberList start, V2Keys keys)
     public KvError Apply(MemberChange change, ulong id, ReadOnlySpan<byte> context)
     {
         KvError error = MembershipRules.Apply(Members, change, id, context, out MemberList next);
-        Members = next;
-        return error;
+
+        // The page file shows whether the program that applied this entry had a higher limit.
+        bool wasAccepted = error == KvError.TooManyLearners && stored.Find(id) is not null;
+        Members = wasAccepted ? next.With(SurplusLearners.Find(next, id)!) : next;
+        return wasAccepted ? KvError.None : error;
     }
 
     /// <summary>Applies a request. Most concern neither members nor API v2, and are only looked at.</summary>

@@ -5,21 +5,23 @@ namespace Kv.Store;
 /// cluster acknowledge writes that contradict each other. So the result depends on two things only, the membership
 /// before the entry and the entry itself. Flags, the clock, connections and the health of the cluster are checked
 /// before a change is proposed (<c>Reconfiguration</c> in Kv.Server), never here.</para>
-/// <para>The checks below do not contradict that: they are etcd's, word for word. etcd proposes changes without these
-/// checks, and each of its members refuses the unfit ones when it applies them. A member that applied such an entry
-/// would disagree with them.</para></summary>
+/// <para>Some checks remain, and they follow that rule. etcd proposes changes without them, and each of its members
+/// refuses an unfit change when it applies the entry; a member that accepted it would disagree with them. Two changes
+/// that were proposed at the same time need them too.</para></summary>
 public static class MembershipRules
 {
     // The limit that members of etcd apply when they apply an entry, unless their flag --max-learners says otherwise.
     private const int EtcdLearnersMax = 1;
 
-    /// <summary>Applies a change. If it does not fit, the list stays as it is and the error says why.</summary>
+    /// <summary>Applies a change. If it does not fit, the members stay as they are and the error says why.</summary>
     /// <param name="context">etcd's JSON of the member; see <see cref="MemberJson"/>.</param>
     public static KvError Apply(
         MemberList list, MemberChange change, ulong id, ReadOnlySpan<byte> context, out MemberList next)
     {
         next = list;
         KvError error = Check(list, change, id, context);
+        if (error == KvError.TooManyLearners)
+            next = SurplusLearners.With(list, MemberJson.Decode(context, out _) with { Id = id, IsLearner = true });
         if (error != KvError.None)
             return error;
         if (change == MemberChange.Remove)
@@ -30,9 +32,9 @@ public static class MembershipRules
 
         ClusterMember wanted = MemberJson.Decode(context, out bool isPromotion);
         if (isPromotion)
-            next = list.With(list.Find(id)! with { IsLearner = false });
+            next = list.With(Known(list, id)! with { IsLearner = false });
         else if (change == MemberChange.Update)
-            next = list.With(list.Find(id)! with { PeerUrls = wanted.PeerUrls });
+            next = list.Change(id, member => member with { PeerUrls = wanted.PeerUrls });
         else
             next = list.With(wanted with { Id = id, IsLearner = change == MemberChange.AddLearner });
         return KvError.None;
@@ -43,7 +45,7 @@ public static class MembershipRules
     {
         if (list.Removed.Contains(id))
             return KvError.MemberNotFound;
-        ClusterMember? known = list.Find(id);
+        ClusterMember? known = Known(list, id);
         if (change == MemberChange.Remove)
             return known is null ? KvError.MemberNotFound : KvError.None;
 
@@ -52,11 +54,13 @@ public static class MembershipRules
             return CheckPromotion(known);
         if (change == MemberChange.Update)
             return known is null ? KvError.MemberNotFound : CheckUrls(list, wanted, id);
-        if (known is not null)
+        if (list.Find(id) is not null)
             return KvError.MemberExists;
         KvError error = CheckUrls(list, wanted, id);
         return error == KvError.None && change == MemberChange.AddLearner ? CheckLearners(list, context) : error;
     }
+
+    private static ClusterMember? Known(MemberList list, ulong id) => list.Find(id) ?? SurplusLearners.Find(list, id);
 
     private static KvError CheckPromotion(ClusterMember? known)
     {
@@ -65,8 +69,10 @@ public static class MembershipRules
         return known.IsLearner ? KvError.None : KvError.MemberNotLearner;
     }
 
+    // A surplus learner that has started was accepted by the other members, so its URLs are taken.
     private static KvError CheckUrls(MemberList list, ClusterMember wanted, ulong id) =>
-        list.Members.Any(member => member.Id != id && member.PeerUrls.Intersect(wanted.PeerUrls).Any())
+        list.Members.Concat(list.Surplus.Where(static learner => learner.IsStarted))
+            .Any(member => member.Id != id && member.PeerUrls.Intersect(wanted.PeerUrls).Any())
             ? KvError.PeerUrlExists
             : KvError.None;
 

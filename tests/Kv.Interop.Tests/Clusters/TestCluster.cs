@@ -43,6 +43,16 @@ public sealed class TestCluster : IAsyncDisposable
         NodeProgram[] programs, Func<NodeSettings, Task> prepare, params string[] flags) =>
         StartAsync(programs, settings => settings with { Extra = flags }, prepare);
 
+    /// <summary>Starts the members of a cluster that is there already on their data.</summary>
+    /// <param name="settings">Where each was found before.</param>
+    public static async Task<TestCluster> ResumeAsync(NodeProgram program, IEnumerable<NodeSettings> settings)
+    {
+        var cluster = new TestCluster(static settings => settings);
+        NodeProcess[] nodes = await Task.WhenAll(settings.Select(each => NodeProcess.StartAsync(program, each)));
+        cluster._nodes = cluster._nodes.AddRange(nodes.Select(node => KeyValuePair.Create(node.Settings.Name, node)));
+        return cluster;
+    }
+
     private static async Task<TestCluster> StartAsync(
         NodeProgram[] programs, Func<NodeSettings, NodeSettings> complete, Func<NodeSettings, Task> prepare)
     {

@@ -9,6 +9,9 @@ public sealed record EtcdRelease(string Version, string Folder)
     public static readonly EtcdRelease V34 = new("3.4.23", "/usr/bin");
     public static readonly EtcdRelease V35 = Cached("3.5.30");
 
+    /// <summary>Forgets in its page file that a learner was promoted, as all from 3.5.1 to 3.5.19 do.</summary>
+    public static readonly EtcdRelease V3516 = Cached("3.5.16");
+
     public string Etcd => Tool("etcd");
 
     public string Etcdctl => Tool("etcdctl");

@@ -14,6 +14,8 @@ public sealed record NodeProgram(string Name, string File)
 
     public static NodeProgram Etcd35 => Of(EtcdRelease.V35);
 
+    public static NodeProgram Etcd3516 => Of(EtcdRelease.V3516);
+
     public bool IsOurs => this == Ours;
 
     public override string ToString() => Name;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Kv.Raft;
 using Kv.Replication;
 using Kv.Storage;
 using Kv.Storage.Log;
@@ -48,9 +47,7 @@ public sealed class HistoryTests
 
         // etcd before 3.5.20 did not write promotions down; later ones had repaired these files already.
         Assert.Equal(version == "3.5.16", repairs.Count > 0);
-        Assert.Equal(
-            version == "3.5.16",
-            repairs.Any(repair => repair.Contains("fdabf05f0c18e2f5 (b) is a voter, not a learner", StringComparison.Ordinal)));
+        Assert.Equal(version == "3.5.16", repairs.Contains("member fdabf05f0c18e2f5 (b) is a voter, not a learner"));
 
         using SteppedMember again = Open(files);
         Check(expected, again);
@@ -74,6 +71,53 @@ public sealed class HistoryTests
         Assert.Equal(voters, member.Status.Conf.Voters.Select(voter => voter.Value));
         Assert.Equal(voters, member.Store.Members.Members.Select(each => each.Id));
         Assert.All(member.Store.Members.Members, each => Assert.False(each.IsLearner));
+    }
+
+    /// <summary>Its page files call two members learners that were promoted, and there are no <c>.snap</c> files
+    /// yet.</summary>
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    [InlineData("c")]
+    public void The_log_says_who_was_promoted(string name)
+    {
+        using TempDirectory unpacked = Fixture.Unpack("history/promoted-learners");
+        using SteppedMember member = Open(new MemberFiles(unpacked[name]));
+        Assert.Equal(3, member.Status.Conf.Voters.Count);
+        Assert.Empty(member.Status.Conf.Learners);
+        Assert.Equal(["a", "b", "c"], member.Store.Members.Members.Select(each => each.Name).Order());
+        Assert.All(member.Store.Members.Members, each => Assert.False(each.IsLearner));
+        Assert.NotEmpty(member.Opened.Repairs);
+    }
+
+    /// <summary>The first release kept its limit of learners in a flag, not in the entries.</summary>
+    [Fact]
+    public void Learners_that_the_first_release_accepted_stay_members()
+    {
+        using TempDirectory unpacked = Fixture.Unpack("history/three-learners");
+        using SteppedMember member = Open(new MemberFiles(unpacked["m"]));
+        Assert.Equal(3, member.Status.Conf.Learners.Count);
+        Assert.Equal(3, member.Store.Members.Members.Count(each => each.IsLearner));
+        Assert.Empty(member.Opened.Repairs);
+        Assert.Equal("v", member.Get("k"));
+    }
+
+    /// <summary>A restore in place gives a member the id that it had as a founder, even if that id was removed
+    /// since.</summary>
+    [Fact]
+    public void A_member_is_not_removed_by_a_row_of_a_former_cluster()
+    {
+        using TempDirectory unpacked = Fixture.Unpack("history/3.5.30-b");
+        var files = new MemberFiles(unpacked["b.etcd"]);
+        using (SteppedMember before = Open(files))
+        {
+            before.Store.Backend.Put(StoreBucket.MembersRemoved, "fdabf05f0c18e2f5"u8, "removed"u8.ToArray());
+            before.Commit();
+        }
+
+        using SteppedMember member = Open(files);
+        Assert.False(member.Store.Members.IsRemoved(member.Id.Value));
+        Assert.Equal(["member fdabf05f0c18e2f5 was not removed from this cluster"], member.Opened.Repairs);
     }
 
     private static SteppedMember Open(MemberFiles files) =>
