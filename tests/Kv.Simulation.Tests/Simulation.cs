@@ -33,7 +33,11 @@ internal sealed class Simulation : IDisposable
     {
         _world = new SimulatedWorld(seed);
         _plan = SimulationPlan.Draw(_world.Random);
-        HostOptions hosts = _plan.Hosts with { RefusesWhenEnded = seed % RefusingEvery == RefusingEvery - 1 };
+        HostOptions hosts = _plan.Hosts with
+        {
+            RefusesWhenEnded = seed % RefusingEvery == RefusingEvery - 1,
+            History = HostHistory.Of(seed),
+        };
         _cluster = new Cluster(_world, hosts, _plan.LinkDelay, _plan.Founders);
         _watched = new WatchedRevisions(_history);
         _link = new ClientLink(_world, _cluster);
@@ -42,6 +46,7 @@ internal sealed class Simulation : IDisposable
         {
             IsStopped = !_plan.ChangesMembers,
             IsHasty = _plan.ChangesTwoAtOnce,
+            HasDifferentFlags = hosts.History is not null,
             Asking = _faults.OnChangeAsked,
         };
         AddClients();

@@ -3,12 +3,14 @@ using Kv.Simulation.Tests.World;
 
 namespace Kv.Simulation.Tests.Checks;
 
-/// <summary>What must hold at every moment of a run, whoever crashes: a term has one leader (Raft §5.2), and no two
-/// members apply different entries at one index (§5.4.3).</summary>
+/// <summary>What must hold at every moment of a run, whoever crashes: a term has one leader (Raft §5.2), no two members
+/// apply different entries at one index (§5.4.3), and members that have applied the same know the same members and
+/// count the same quorum.</summary>
 internal sealed class ClusterRules(SimulatedWorld world)
 {
     private readonly Dictionary<ulong, ulong> _leaders = [];
     private readonly List<AppliedEntry> _applied = [];
+    private readonly Dictionary<ulong, (string Members, ulong By)> _members = [];
 
     public LeasePromises Leases { get; } = new(world);
 
@@ -32,6 +34,16 @@ internal sealed class ClusterRules(SimulatedWorld world)
         if (_leaders[term] == member)
             return;
         throw new SimulationFailedException($"members {_leaders[term]} and {member} both led in term {term}");
+    }
+
+    /// <summary>A member has these members, and this quorum, after it has applied all up to an index.</summary>
+    public void OnMembers(ulong member, ulong index, string members)
+    {
+        if (_members.TryAdd(index, (members, member)) || _members[index].Members == members)
+            return;
+        (string known, ulong by) = _members[index];
+        throw new SimulationFailedException(
+            $"after index {index} member {by} has the members {known}, and member {member} has {members}");
     }
 
     public void OnCommitted(ulong member, IReadOnlyList<Entry> entries)

@@ -20,6 +20,7 @@ internal sealed class LeaseClient
     private readonly Workload _workload;
     private readonly int _number;
     private long _lease;
+    private long _ttl;
     private bool _isReleased; // it was asked to end
 
     public LeaseClient(SimulatedWorld world, ClientLink link, History history, ClientPlan plan)
@@ -47,6 +48,7 @@ internal sealed class LeaseClient
         // It can end by itself from the moment it exists.
         _history.Call(_number, Request.EndLease(_lease), _world.Now.Ticks);
         var request = new LeaseGrantRequest { ID = _lease, TTL = _world.Random.Next(1, 6) };
+        _ttl = request.TTL;
         _world.Trace.Note(_world.Now, 0, TraceKind.Called, _number, _lease, "grant");
         TimeSpan asked = _world.Now;
         Ask(new InternalRaftRequest { LeaseGrant = request }, (error, _) =>
@@ -126,7 +128,7 @@ internal sealed class LeaseClient
         if (ttl == 0 && !_isReleased)
             Promises.OnGone(lease);
         else if (ttl > 0 && !_isReleased)
-            Promises.OnKept(lease, ttl.Value, asked);
+            Promises.OnKept(lease, Math.Min(ttl.Value, _ttl), asked); // a short one each member raises by its own flag
         _world.After(Pause, ttl == 0 ? Grant : Use);
     }
 

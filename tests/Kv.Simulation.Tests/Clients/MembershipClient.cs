@@ -39,6 +39,9 @@ internal sealed class MembershipClient
     /// <summary>Whether two changes are asked for at once.</summary>
     public bool IsHasty { get; init; }
 
+    /// <summary>Whether there may be several learners, as many as the flag of the member says that is asked.</summary>
+    public bool HasDifferentFlags { get; init; }
+
     /// <summary>Called before a change is asked for.</summary>
     public Action? Asking { get; set; }
 
@@ -85,8 +88,10 @@ internal sealed class MembershipClient
         Settle(members);
         ClusterMember[] learners = [.. members.Where(static member => member.IsLearner)];
         ClusterMember[] voters = [.. members.Where(static member => !member.IsLearner)];
-        if (_joining is { } joining)
+        if (_joining is { } joining && (learners.Length == 0 || _world.Chance(0.5)))
             Add(joining.Id);
+        else if (HasDifferentFlags && _joining is null && learners.Length is 1 or 2 && _world.Chance(0.5))
+            Add((_joining = _cluster.AddJoiner()).Id);
         else if (learners.Length > 0)
             PromoteOrRemove(learners[0].Id);
         else if (IsHasty && voters.Length >= HastyVotersMin)
@@ -120,7 +125,14 @@ internal sealed class MembershipClient
     private void Add(ulong id)
     {
         ClusterMember member = MemberPlan.Member(id) with { Name = "", IsLearner = true };
-        Change(ConfChangeType.AddLearnerNode, id, MemberJson.Encode(member));
+        Asking?.Invoke();
+        Change(
+            ConfChangeType.AddLearnerNode,
+            id,
+            asked => HasDifferentFlags
+                ? MemberJson.EncodeLearner(member, HostHistory.LearnersMaxOf(asked))
+                : MemberJson.Encode(member),
+            () => _world.After(Look, Next));
     }
 
     private void PromoteOrRemove(ulong id)
@@ -154,11 +166,15 @@ internal sealed class MembershipClient
         Change(type, id, context, () => _world.After(Look, Next));
     }
 
-    private void Change(ConfChangeType type, ulong id, byte[] context, Action next)
+    private void Change(ConfChangeType type, ulong id, byte[] context, Action next) =>
+        Change(type, id, _ => context, next);
+
+    // The context may depend on the member that is asked.
+    private void Change(ConfChangeType type, ulong id, Func<ulong, byte[]> context, Action next)
     {
         _world.Trace.Note(_world.Now, id, TraceKind.Members, (long)type, more: type);
         _link.Call<KvError>(
-            (process, reply) => process.Edge.Change(type, id, context, reply),
+            (process, reply) => process.Edge.Change(type, id, context(process.Host.Id), reply),
             error =>
             {
                 _world.Trace.Note(_world.Now, id, TraceKind.Members, (long)type, (long)error, error);

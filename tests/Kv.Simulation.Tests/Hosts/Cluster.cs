@@ -20,7 +20,12 @@ internal sealed class Cluster : IDisposable
         Rules = new ClusterRules(world);
         ClusterMember[] members = [.. Enumerable.Range(1, founders).Select(id => MemberPlan.Member((ulong)id))];
         foreach (ClusterMember member in members)
-            Add(member.Id, members).Start();
+        {
+            Host host = Add(member.Id, members);
+            if (options.History is { IsRestored: true })
+                HostHistory.Restore(host.Disk, Host.Files, host.Id, MemberPlan.ClusterId, members);
+            host.Start();
+        }
     }
 
     public SimulatedNetwork Network { get; }

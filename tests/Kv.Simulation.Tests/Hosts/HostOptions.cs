@@ -16,4 +16,7 @@ internal sealed record HostOptions(
     /// <summary>Whether a host without a process answers that nothing listens there, as a machine does whose process
     /// has ended; else it is silent, as a machine without power.</summary>
     public bool RefusesWhenEnded { get; init; }
+
+    /// <summary>Null if all members have the same flags and made their files themselves.</summary>
+    public HostHistory? History { get; init; }
 }

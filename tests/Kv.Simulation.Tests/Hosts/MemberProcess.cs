@@ -19,6 +19,7 @@ internal sealed class MemberProcess : Process
     private readonly Action _turn;
     private readonly ReplicaEvent[] _tick = [ReplicaEvent.Tick];
     private readonly List<SimulatedLane> _lanes = [];
+    private readonly AppliedMembership _membership;
     private ReplicaEvent[] _events = new ReplicaEvent[16];
     private bool _isTurnPlanned;
     private bool _isRetiring;
@@ -40,6 +41,7 @@ internal sealed class MemberProcess : Process
         }
 
         Edge = new MemberEdge(this, Member);
+        _membership = new AppliedMembership(host, Member.Store);
     }
 
     public AssembledMember Member { get; }
@@ -89,6 +91,7 @@ internal sealed class MemberProcess : Process
             if (HasEnded)
                 return;
             Edge.Poll();
+            _membership.Report();
             if (!_isTurnPlanned && work != _turn)
             {
                 _isTurnPlanned = true;
@@ -126,6 +129,8 @@ internal sealed class MemberProcess : Process
             Random = new Random(World.Random.Next()),
             Raft = options.Raft,
             Time = _host.Clock,
+            LeaseTtlMin = options.History is null ? 1 : HostHistory.LeaseTtlMinOf(_host.Id),
+            OpeningPages = options.History is { } history ? history.MakeStale : null,
         };
     }
 

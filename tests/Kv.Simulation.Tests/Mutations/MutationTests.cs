@@ -6,7 +6,7 @@ namespace Kv.Simulation.Tests.Mutations;
 /// break is known here.</summary>
 public sealed class MutationTests
 {
-    private const int RulesMin = 17;
+    private const int RulesMin = 19;
 
     [Fact]
     public void Each_patch_fits_the_source()

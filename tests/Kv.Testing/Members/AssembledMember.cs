@@ -12,9 +12,6 @@ namespace Kv.Testing.Members;
 /// the place of threads and sockets. It does nothing until <see cref="Replica"/> is told something.</summary>
 public sealed class AssembledMember : IDisposable
 {
-    // Raised for nothing shorter here, so that leases end within a test.
-    private const long LeaseTtlMin = 1;
-
     private readonly LogWriter _log;
 
     private AssembledMember(
@@ -22,7 +19,7 @@ public sealed class AssembledMember : IDisposable
     {
         Id = new NodeId(opened.Contents.Metadata.NodeId);
         _log = opened.Writer;
-        Store = WholeStore.Open(backend, plan.Lanes.Compaction, new NoTokens(), LeaseTtlMin);
+        Store = WholeStore.Open(backend, plan.Lanes.Compaction, new NoTokens(), plan.LeaseTtlMin);
         Watches = new WatchHub(
             Store.Kv,
             plan.Lanes.Watch,
@@ -91,6 +88,7 @@ public sealed class AssembledMember : IDisposable
         OpenedLog? opened = null;
         try
         {
+            plan.OpeningPages?.Invoke(disk, plan);
             backend = Backend.Open(
                 disk, plan.Files.PageFile, new BackendOptions { CommitLane = plan.Lanes.Commit, Pages = plan.Pages });
             opened = MemberLog.Open(disk, plan.Files, summary, backend, plan.Log);

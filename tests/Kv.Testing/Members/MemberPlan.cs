@@ -32,6 +32,13 @@ public sealed record MemberPlan(ulong Id, IReadOnlyList<ClusterMember> Founders)
     /// <summary>The limits of Raft; its id and its chance are the member's.</summary>
     public RaftOptions Raft { get; init; } = new() { Id = NodeId.None, Random = new Random(1) };
 
+    /// <summary>What a shorter lease is raised to, in seconds: nothing by default, so that leases end within a
+    /// test.</summary>
+    public long LeaseTtlMin { get; init; } = 1;
+
+    /// <summary>Called before the member opens its page file.</summary>
+    public Action<Kv.Storage.IDisk, MemberPlan>? OpeningPages { get; init; }
+
     /// <summary>Draws election timeouts.</summary>
     public Random Random { get; init; } = new(1);
 

@@ -1,0 +1,109 @@
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Storage;
+using Kv.Storage.Log;
+using Kv.Storage.Pages;
+using Kv.Storage.Snap;
+using Kv.Store;
+using Kv.Testing.Members;
+
+namespace Kv.Simulation.Tests.Hosts;
+
+/// <summary>The past of a cluster whose members have different flags, and whose files older programs have written: they
+/// contradict each other about who is a member. It has its own random numbers, so it does not change
+/// the other seeds.</summary>
+internal sealed class HostHistory
+{
+    // In one run of so many.
+    private const int Every = 4;
+
+    private const ulong FirstTerm = 1;
+    private const int FlagsApart = 3;
+    private static readonly ClusterMember Former = new(
+        999, ["http://127.0.0.99:2380"], IsLearner: false, "former", ["http://127.0.0.99:2379"]);
+
+    private readonly Random _random;
+
+    private HostHistory(int seed)
+    {
+        _random = new Random(seed);
+        IsRestored = _random.Next(2) == 0;
+    }
+
+    /// <summary>Whether a snapshot of another cluster was restored where these members are.</summary>
+    public bool IsRestored { get; }
+
+    public static HostHistory? Of(int seed) => seed % Every == 1 ? new HostHistory(seed) : null;
+
+    /// <summary>The flag <c>--max-learners</c> of a member.</summary>
+    public static int LearnersMaxOf(ulong member) => 1 + (int)(member % FlagsApart);
+
+    /// <summary>In seconds, as it follows from <c>--election-timeout</c>.</summary>
+    public static long LeaseTtlMinOf(ulong member) => 1 + (long)(member % FlagsApart);
+
+    public bool Chance(double probability) => _random.NextDouble() < probability;
+
+    /// <summary>Writes the copies of the membership in a page file as etcd 3.4 and 3.5 may leave them: voters that once
+    /// were learners still are, members of a former cluster are there, and so is its ConfState, or there is
+    /// none.</summary>
+    public void MakeStale(IDisk disk, MemberPlan plan)
+    {
+        if (!disk.FileExists(plan.Files.PageFile) || !Chance(0.5))
+            return;
+        using var pages = Backend.Open(
+            disk, plan.Files.PageFile, new BackendOptions { CommitLane = new InlineLane(), Pages = plan.Pages });
+        if (pages.ConsistentIndex == 0)
+            return;
+        foreach (ClusterMember member in new MemberBook(pages).Members)
+        {
+            if (Chance(0.5))
+                Put(pages, member with { IsLearner = !member.IsLearner, Name = "" });
+        }
+
+        Put(pages, Former);
+        if (Chance(0.5))
+            pages.Delete(StoreBucket.Meta, ConfStates.Key);
+        else
+            pages.Put(StoreBucket.Meta, ConfStates.Key, ConfStates.ToJson(VotersOf([Former])));
+        pages.ForceCommit();
+    }
+
+    /// <summary>Makes the files of a member as <c>etcdctl snapshot restore</c> does: the log says who the members are,
+    /// and the page file is that of another cluster.</summary>
+    public static void Restore(IDisk disk, MemberFiles files, ulong id, ulong cluster, IReadOnlyList<ClusterMember> all)
+    {
+        disk.CreateDirectory(files.Snapshots);
+        using (var pages = PageFile.Open(disk, files.PageFile, new PageFileOptions { GrowBytes = 1 << 16 }))
+        {
+            using WriteTransaction write = pages.BeginWrite();
+            write.CreateBucketIfMissing("members"u8).Put(KeyOf(Former), MemberJson.Encode(Former));
+            write.Commit();
+        }
+
+        LogConfState conf = ConfStates.ToLog(VotersOf(all));
+        ulong last = (ulong)all.Count;
+        byte[] document = V2StoreJson.Encode(all, removed: [], version: "");
+        SnapDirectory.Save(disk, files.Snapshots, new SnapFile(last, FirstTerm, conf, document));
+        using var log = LogWriter.Create(disk, files.Log, new LogMetadata(id, cluster), new LogOptions());
+        ulong index = 0;
+        foreach (ClusterMember member in all)
+        {
+            var change = new ConfChange(0, ConfChangeType.AddNode, new NodeId(member.Id), MemberJson.Encode(member));
+            log.AppendEntry((int)EntryType.ConfChange, FirstTerm, ++index, ConfChangeCodec.Encode(change));
+        }
+
+        log.AppendState(new LogState(FirstTerm, Vote: all[0].Id, Commit: last));
+        log.AppendSnapshot(new LogSnapshot(last, FirstTerm, conf));
+        log.Sync();
+        log.Close();
+    }
+
+    private static ConfState VotersOf(IEnumerable<ClusterMember> members) =>
+        ConfState.Empty with { Voters = [.. members.Select(static member => new NodeId(member.Id))] };
+
+    private static void Put(Backend pages, ClusterMember member) =>
+        pages.Put(StoreBucket.Members, KeyOf(member), MemberJson.Encode(member));
+
+    private static byte[] KeyOf(ClusterMember member) =>
+        System.Text.Encoding.ASCII.GetBytes(MemberIds.ToText(member.Id));
+}
