@@ -11,16 +11,14 @@ set -uo pipefail
 cd "$(dirname "$0")/.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 MSBUILDDISABLENODEREUSE=1
 
-etcd_version=3.5.30          # the one that answers are compared with
-project_seconds_max=2400     # a test that hangs must not hang the run
+etcd_versions=(3.5.30 3.5.16) # answers are compared with the first; the second writes stale member lists
+project_seconds_max=2400      # a test that hangs must not hang the run
 
-passed=0
-failed=0
 wrap=() # what tests run in
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-say() { printf '== %s\n' "$*"; }
+source tests/count-tests.sh
 
 as_root() {
     if [ "$(id -u)" = 0 ]; then "$@"; else sudo -n "$@"; fi
@@ -58,8 +56,10 @@ ensure_tools() {
         say "installing ${missing[*]}"
         install_packages "${missing[@]}" || say "could not install ${missing[*]}: tests that need them will fail"
     fi
-    bash tests/tools/get-etcd.sh "$etcd_version" >/dev/null ||
-        say "no etcd $etcd_version: tests that need it will fail"
+    local version
+    for version in "${etcd_versions[@]}"; do
+        bash tests/tools/get-etcd.sh "$version" >/dev/null || say "no etcd $version: tests that need it will fail"
+    done
     bash tests/tools/get-s3rver.sh >/dev/null || say "no s3rver: tests that need it will fail"
     bash tests/tools/get-kubernetes-models.sh >/dev/null || say "no schemas of Kubernetes: tests that need them will fail"
     local kubectl # and helm, and helm3
@@ -113,31 +113,6 @@ end_format() {
     wait "$formatting" || { cat "$scratch/format"; return 1; }
 }
 
-# Adds up what a test executable says in its summary: "Total: 5, Errors: 0, Failed: 1, Skipped: 0, Not Run: 0".
-run_tests() { # project, filters
-    local project=$1 log code=0 total errors wrong skipped unrun
-    shift
-    log=$(mktemp)
-    say "$project $*"
-    timeout "$project_seconds_max" \
-        "${wrap[@]}" dotnet "artifacts/bin/$project/release/$project.dll" -noLogo -noColor "$@" 2>&1 | tee "$log" | grep -v '^ *$' || code=$?
-    read -r total errors wrong skipped unrun < <(
-        sed -nE 's/.*Total: ([0-9]+), Errors: ([0-9]+), Failed: ([0-9]+), Skipped: ([0-9]+), Not Run: ([0-9]+).*/\1 \2 \3 \4 \5/p' \
-            "$log" | tail -n 1)
-    rm -f "$log"
-    if [ -z "${total:-}" ]; then
-        say "$project ended without a summary"
-        failed=$((failed + 1))
-        return
-    fi
-    passed=$((passed + total - wrong - skipped - unrun))
-    failed=$((failed + wrong + errors))
-    if [ "$code" -ne 0 ] && [ "$((wrong + errors))" -eq 0 ]; then
-        say "$project exited with $code"
-        failed=$((failed + 1))
-    fi
-}
-
 # The operator, and what the sandbox takes for Kubernetes, are judged by Kubernetes itself, which keeps its objects in a node
 # of ours. Without micromamba, which fetches it, all of it is done in the sandbox.
 run_operator_tests() {
@@ -171,5 +146,4 @@ if step "build" build; then
     done
 fi
 
-echo "$passed passed, $failed failed"
-[ "$failed" -eq 0 ]
+finish
