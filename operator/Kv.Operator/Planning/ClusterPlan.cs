@@ -71,6 +71,6 @@ public static class ClusterPlan
                 return (name, action);
         }
 
-        return ("", new ClusterAction.Nothing("All is as wanted."));
+        return ("", new ClusterAction.Nothing("The cluster is healthy and matches its spec."));
     }
 }

@@ -7,7 +7,7 @@ namespace Kv.Operator.Planning;
 public sealed record RecoveryRequest(string Text)
 {
     private const string Form =
-        "write survivor=MEMBER,confirm=UID or snapshot=NAME,confirm=UID, where UID is metadata.uid of this KvCluster";
+        "Use survivor=MEMBER,confirm=UID or snapshot=NAME,confirm=UID, where UID is metadata.uid of this KvCluster";
 
     /// <summary>The member whose data is to go on; empty if a snapshot is.</summary>
     public string Survivor { get; private init; } = "";
@@ -44,19 +44,20 @@ public sealed record RecoveryRequest(string Text)
                     confirmed = value;
                     break;
                 default:
-                    return request with { Problem = $"'{part}' is not understood: {Form}." };
+                    return request with { Problem = $"The recover annotation has an invalid part, '{part}'. {Form}." };
             }
         }
 
         if (request.Survivor.Length > 0 == request.Snapshot.Length > 0)
-            return request with { Problem = $"It must name either a survivor or a snapshot: {Form}." };
+            return request with { Problem =
+                $"The recover annotation must name either a survivor or a snapshot. {Form}." };
         return confirmed == clusterUid
             ? request
             : request with
             {
                 Problem = confirmed.Length == 0
-                    ? $"It is not confirmed: add confirm={clusterUid}."
-                    : $"It is confirmed for another object: the UID of this one is {clusterUid}.",
+                    ? $"The recover annotation is not confirmed: add confirm={clusterUid}."
+                    : $"The recover annotation confirms the wrong UID. This KvCluster's UID is {clusterUid}.",
             };
     }
 }

@@ -60,21 +60,21 @@ public static partial class VersionSteps
     public static string? Refusal(Version? from, string image, Version? data)
     {
         if (OfImage(image) is not { } to)
-            return $"The image {image} names no version such as 3.7.1 with its tag.";
+            return $"The tag of the image {image} is not a version. Use a tag such as 3.7.1.";
         if (!Known.Any(known => IsOf(to, known)))
         {
             string known = string.Join(", ", Known.Select(each => each.ToString(fieldCount: 2)));
-            return $"This operator knows the versions {known}, and not {to}.";
+            return $"This operator does not support version {to} (supported: {known}).";
         }
 
         if (from is null || IsOf(to, from))
             return null;
         bool isNeighbour = to.Major == from.Major && Math.Abs(to.Minor - from.Minor) == 1;
         if (!isNeighbour)
-            return $"From {from} to {to} is more than one minor version.";
+            return $"Cannot go from version {from} to {to}: change by one minor version at a time.";
         Version kept = data ?? UnsaidData;
         bool isTooOld = to.Major < kept.Major || (to.Major == kept.Major && to.Minor < kept.Minor);
-        return isTooOld ? $"The data is of {kept} already, which {to} does not know." : null;
+        return isTooOld ? $"Cannot downgrade to {to}: the data already has storage version {kept}." : null;
     }
 
     /// <summary>Whether a version is of a later minor version than another.</summary>

@@ -143,7 +143,7 @@ public sealed class ClusterReconciler(
     /// later.</summary>
     private static ClusterAction.Blocked BlockOf(KubernetesException refused) => new(
         refused.IsForbidden || refused.IsServerFault ? Obstacle.NotAllowed : Obstacle.InvalidSpec,
-        $"The API refuses an object of this cluster: {refused.Status.Message}");
+        $"The API server rejected an object of this cluster: {refused.Status.Message}");
 
     private static Step BlockedBy(WantedCluster wanted, ClusterAction obstacle) => obstacle switch
     {

@@ -74,10 +74,10 @@ public static class Conditions
         writer.Set("Paused", scene.Wanted.IsPaused, scene.Wanted.IsPaused ? "Paused" : "NotPaused", "");
         Available(writer, scene, step);
         writer.Set("Ready", isDone, isDone ? AllAsWanted : blocked?.Obstacle.ToString() ?? ReasonOf(step.Rule),
-            isDone ? "" : step.Action.Why);
+            isDone ? "" : step.Message);
         bool isMoving = !isDone && blocked is null && !scene.Wanted.IsPaused;
         writer.Set("Progressing", isMoving,
-            isMoving || blocked is null ? ReasonOf(step.Rule) : blocked.Obstacle.ToString(), step.Action.Why);
+            isMoving || blocked is null ? ReasonOf(step.Rule) : blocked.Obstacle.ToString(), step.Message);
         Degraded(writer, scene, blocked ?? step.Beside);
         Updated(writer, scene);
         Storage(writer, scene);
@@ -95,7 +95,7 @@ public static class Conditions
         if (quorum.Holds)
         {
             // Without numbers: each member that comes and goes would otherwise change a condition that stays true.
-            writer.Set("Available", true, "QuorumServes", "A quorum of the voters serves.");
+            writer.Set("Available", true, "QuorumServes", "A quorum of voters is healthy.");
             return;
         }
 
@@ -103,7 +103,7 @@ public static class Conditions
         string reason = !scene.HasFormed && scene.Found.Record.Recovery is null
             ? "Forming"
             : step.Action is ClusterAction.Blocked { Obstacle: Obstacle.DataLost } ? "DataLost" : "QuorumLost";
-        writer.Set("Available", false, reason, step.Action.Why);
+        writer.Set("Available", false, reason, step.Message);
     }
 
     private static void Degraded(Writer writer, Scene scene, ClusterAction.Blocked? blocked)
@@ -117,18 +117,20 @@ public static class Conditions
         MemberScene? troubled = scene.Members.FirstOrDefault(member => member.Pod is { Trouble: not PodTrouble.None });
         MemberScene? silent = scene.Ready.FirstOrDefault(member => !member.IsHealthy);
         if (troubled is not null)
-            writer.Set("Degraded", true, $"Pod{troubled.Pod!.Trouble}", $"{troubled.Name}: {troubled.Pod.TroubleText}");
+            writer.Set("Degraded", true, $"Pod{troubled.Pod!.Trouble}", NotRunning(troubled.Pod));
         else if (silent is not null)
-            writer.Set("Degraded", true, "MemberDown", $"{silent.Name} does not serve.");
+            writer.Set("Degraded", true, "MemberDown", $"{silent.Name} is unhealthy. Check its pod and its log.");
         else
             writer.Set("Degraded", false, "AllMembersServe", "");
     }
+
+    private static string NotRunning(PodFound pod) => $"Pod {pod.Member} is not running: {pod.TroubleText}";
 
     private static void Updated(Writer writer, Scene scene)
     {
         string[] outdated = [.. scene.Members.Where(member => member.IsOutdated).Select(member => member.Name)];
         writer.Set("MembersUpdated", outdated.Length == 0, outdated.Length == 0 ? "AllUpdated" : "Outdated",
-            outdated.Length == 0 ? "" : $"With outdated settings: {string.Join(", ", outdated)}.");
+            outdated.Length == 0 ? "" : $"These members still have outdated settings: {string.Join(", ", outdated)}.");
     }
 
     private static void Storage(Writer writer, Scene scene)
@@ -142,13 +144,13 @@ public static class Conditions
             volume.CapacityBytes > scene.Wanted.VolumeBytes);
         MemberScene? lost = scene.Ready.FirstOrDefault(member => !member.HasData);
         if (lost is not null)
-            writer.Set("StorageReady", false, "VolumeLost", $"The volume of {lost.Name} is gone or going.");
+            writer.Set("StorageReady", false, "VolumeLost", $"The volume of {lost.Name} is lost or being deleted.");
         else if (small is not null && !scene.Found.CanVolumesGrow)
-            writer.Set("StorageReady", false, "CannotGrow", "The storage class does not let volumes grow.");
+            writer.Set("StorageReady", false, "CannotGrow", "The storage class does not allow volume expansion.");
         else if (small is not null || growing is not null)
             writer.Set("StorageReady", false, "Growing", (growing?.Volume!.TroubleText ?? "").Trim());
         else if (large is not null && scene.Wanted.Problem is null)
-            writer.Set("StorageReady", false, "CannotShrink", "Volumes that have grown cannot be made smaller.");
+            writer.Set("StorageReady", false, "CannotShrink", "The volumes cannot shrink to spec.storage.size.");
         else
             writer.Set("StorageReady", true, "AllBound", "");
     }
@@ -159,7 +161,8 @@ public static class Conditions
             return;
         string phase = AdoptionReport.PhaseOf(scene);
         string text = phase == "AwaitingFinalize"
-            ? "Ours are in, and so are the etcd cluster's own members, until spec.bootstrap.fromEtcd.finalize is true."
+            ? "All new members have joined. " +
+                "To remove the original etcd members, set spec.bootstrap.fromEtcd.finalize to true."
             : "";
         writer.Set("Adopted", !scene.IsAdopting, phase, text);
     }

@@ -72,11 +72,11 @@ public static class FoundReader
         {
             case "ErrImagePull" or "ImagePullBackOff" or "InvalidImageName" or "ErrImageNeverPull":
                 string detail = container.State.Waiting.Message ?? container.State.Waiting.Reason;
-                return (PodTrouble.ImageMissing, $"its image {container.Image} cannot be fetched: {detail}");
+                return (PodTrouble.ImageMissing, $"its image {container.Image} cannot be pulled: {detail}");
             case "CreateContainerConfigError" or "CreateContainerError":
-                return (PodTrouble.ImageMissing, $"its container cannot be made: {container.State.Waiting.Message}");
+                return (PodTrouble.ImageMissing, $"its container cannot be created: {container.State.Waiting.Message}");
             case "CrashLoopBackOff" when ended?.Reason == "OOMKilled":
-                return (PodTrouble.OutOfMemory, "it runs out of memory");
+                return (PodTrouble.OutOfMemory, "it ran out of memory; check the memory limit in spec.resources");
             case "CrashLoopBackOff":
                 return (PodTrouble.Crashing, CrashText(ended));
         }
@@ -94,7 +94,7 @@ public static class FoundReader
 
     private static string InitText(V1ContainerStatus step) =>
         step.State?.Waiting is { Reason: "CreateContainerConfigError" or "CreateContainerError" } waiting
-            ? $"its container {step.Name} cannot be made: {waiting.Message}"
+            ? $"its init container {step.Name} cannot be created: {waiting.Message}"
             : $"{step.Name}: {CrashText(EndOf(step))}";
 
     private static V1ContainerStateTerminated? EndOf(V1ContainerStatus step) =>

@@ -34,7 +34,7 @@ public static class StatusReport
         status.Adoption = AdoptionReport.Make(scene, status.Adoption);
         status.Leader = scene.Members.FirstOrDefault(member => member.IsLeader)?.Name;
         status.Phase = PhaseOf(scene, step);
-        status.Message = step.Action is ClusterAction.Wait ? $"Waiting for {step.Action.Why}." : step.Action.Why;
+        status.Message = step.Message;
         status.Operation = OperationOf(step, status.Operation, seen.Found.Now);
         Conditions.Write(layout, scene, step, status);
         return status;
@@ -130,7 +130,7 @@ public static class StatusReport
         string type = Conditions.ReasonOf(step.Rule);
         return before?.Type == type
             ? before
-            : new KvOperationStatus { Type = type, Reason = step.Action.Why, StartedAt = now.UtcDateTime };
+            : new KvOperationStatus { Type = type, Reason = step.Message, StartedAt = now.UtcDateTime };
     }
 }
 
@@ -139,4 +139,6 @@ public sealed record Step(WantedCluster Wanted, string Rule, ClusterAction Actio
 {
     /// <summary>What is in the way of something else than this action; null if nothing is.</summary>
     public ClusterAction.Blocked? Beside { get; init; }
+
+    public string Message => EventText.Of(Action);
 }

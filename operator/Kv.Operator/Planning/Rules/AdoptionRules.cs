@@ -35,13 +35,13 @@ public static class AdoptionRules
 
         MemberEntry[] others = [.. scene.Others];
         if (others.Length == 0)
-            return scene.Ready.Any() ? new ClusterAction.EndAdoption("All members are ours.") : null;
+            return scene.Ready.Any() ? new ClusterAction.EndAdoption("The adoption of etcd is complete.") : null;
         if (!scene.Wanted.IsAdoptionFinal || !IsComplete(scene))
             return null;
         if (scene.Ready.FirstOrDefault(member => !member.IsHealthy) is { } sick)
-            return scene.Wait($"{sick.Name} to serve before others leave");
+            return scene.Wait($"{sick.Name} to become healthy before the original etcd members are removed");
         if (!scene.DoViewsAgree)
-            return scene.Wait("all voters to know the same members");
+            return scene.Wait("all voters to agree on the member list");
 
         MemberEntry next = others
             .OrderBy(scene.IsHealthy)
@@ -54,8 +54,8 @@ public static class AdoptionRules
     /// <summary>In place of forming a cluster: its id is that of the other from now on.</summary>
     internal static ClusterAction Begin(Scene scene) =>
         (ClusterAction?)TroubleOf(scene) ?? (scene.Found.Source is { ClusterId: not 0 } source
-            ? new ClusterAction.LatchCluster(source.ClusterId, "The etcd cluster serves, and is to be ours.")
-            : scene.Wait("the etcd cluster to answer"));
+            ? new ClusterAction.LatchCluster(source.ClusterId, "The etcd cluster is reachable. Starting to adopt it.")
+            : scene.Wait("the etcd cluster to respond"));
 
     /// <summary>Whether all of ours have their votes.</summary>
     private static bool IsComplete(Scene scene) =>
@@ -70,8 +70,8 @@ public static class AdoptionRules
         !isLeaving && scene.Others.FirstOrDefault(entry => !entry.IsLearner && !scene.IsHealthy(entry)) is { } silent
             ? new ClusterAction.Blocked(
                 Obstacle.EtcdUnreachable,
-                $"The member {silent.TheirName} ({silent.Member.TrimStart('~')}) of the etcd cluster does not serve, " +
-                "or the operator does not reach it. Mend it, or add the URL that its clients use to the endpoints.")
+                $"The etcd member {silent.TheirName} ({silent.Member.TrimStart('~')}) is unhealthy, or the operator " +
+                "cannot reach it. Repair the member, or add its client URL to spec.bootstrap.fromEtcd.endpoints.")
             : null;
 
     /// <summary>A cluster whose leader is removed has none until another is elected.</summary>
@@ -84,12 +84,18 @@ public static class AdoptionRules
         MemberScene heir = scene.Ready
             .OrderBy(member => scene.LagOf(member.Answer!)).ThenBy(member => member.Record.Serial)
             .First();
-        return new ClusterAction.MoveLeader(leader.Member, heir.Name, heir.Entry!.Id, "It is about to leave.");
+        return new ClusterAction.MoveLeader(
+            leader.Member, heir.Name, heir.Entry!.Id, "The current leader is about to be removed.");
     }
 
     private static ClusterAction Remove(Scene scene, MemberEntry entry) =>
         entry.IsLearner || scene.Quorum.AllowsRemovalOf(scene.IsHealthy(entry))
-            ? new ClusterAction.Remove(entry.Member, entry.Id, $"Ours are in; {entry.TheirName} is not needed now.")
+            ? new ClusterAction.Remove(
+                entry.Member,
+                entry.Id,
+                $"All new members have joined, so the etcd member {entry.TheirName} is no longer needed.")
             : new ClusterAction.Blocked(
-                Obstacle.QuorumAtRisk, $"{entry.TheirName} cannot be removed: too few of the others serve.");
+                Obstacle.QuorumAtRisk,
+                $"The etcd member {entry.TheirName} cannot be removed without losing quorum. " +
+                "Repair the unhealthy members first.");
 }

@@ -14,17 +14,19 @@ public static class AlarmRules
         {
             MemberEntry? entry = scene.Found.Members!.FirstOrDefault(entry => entry.Id == alarm.MemberId);
             if (entry is null)
-                return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "The member it was raised for is gone.");
+                return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "The corrupt member has been removed.");
 
             MemberScene? member = scene.Members.FirstOrDefault(member => member.Entry == entry);
             if (member is null || member.Record.Phase == MemberPhase.Replacing)
                 continue; // not ours to replace, or already going
 
             return scene.Quorum.AllowsRemovalOf(isHealthy: false)
-                ? new ClusterAction.EnterPhase(member.Name, MemberPhase.Replacing, "Its data differs from the others'.")
+                ? new ClusterAction.EnterPhase(
+                    member.Name, MemberPhase.Replacing, "Its data differs from the other members' data.")
                 : new ClusterAction.Blocked(
                     Obstacle.Corrupt,
-                    $"{member.Name} raised the alarm CORRUPT, and too few others serve to replace it.");
+                    $"{member.Name} has a CORRUPT alarm, but cannot be replaced without losing quorum. " +
+                    "Repair the other members, or recover the cluster from a snapshot.");
         }
 
         return null;
@@ -46,7 +48,7 @@ public static class AlarmRules
         if (isRoomy)
         {
             AlarmFound alarm = scene.Found.Alarms.First(alarm => alarm.Kind == AlarmKind.NoSpace);
-            return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "All stores have room again.");
+            return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "All databases are below the quota again.");
         }
 
         DateTimeOffset? compacted = scene.Found.Record.CompactedAt;
@@ -54,7 +56,7 @@ public static class AlarmRules
         {
             bool hasJustFailed = scene.Found.CompactionFailure is { } failure &&
                 scene.Now - failure.At < scene.Wanted.Times.BetweenCompactions;
-            return hasJustFailed ? null : new ClusterAction.Compact("A store is full.");
+            return hasJustFailed ? null : new ClusterAction.Compact("The database has reached its quota.");
         }
 
         MemberScene? next = scene.Voters
@@ -63,7 +65,7 @@ public static class AlarmRules
             .FirstOrDefault();
         return next is null || !scene.Quorum.AllowsStopOf(isHealthy: true) // it serves nobody meanwhile
             ? null
-            : new ClusterAction.Defragment(next.Name, "A store is full.");
+            : new ClusterAction.Defragment(next.Name, "The database has reached its quota.");
     }
 
     /// <summary>What is left to say when giving up history was not enough.</summary>
@@ -72,11 +74,13 @@ public static class AlarmRules
         if (!scene.HasAlarm(AlarmKind.NoSpace))
             return null;
         string text = scene.IsAdopting && scene.Others.Any()
-            ? ", and the etcd cluster's members are still in: give up history and lift the alarm there."
+            ? "The original etcd members are still in the cluster, so the operator does not free space. " +
+                "Compact, defragment and disarm the alarm with etcdctl."
             : scene.Found.CompactionFailure is { } failure
-                ? $", and its history could not be given up, which is tried again: {failure.Why}"
-                : " of live data. Delete keys, or raise spec.storage.quota and, if need be, spec.storage.size.";
-        return new ClusterAction.Blocked(Obstacle.StoreFull, "A store is full" + text);
+                ? $"Compaction failed and will be retried: {failure.Why}"
+                : "Compaction did not free enough space. " +
+                    "Delete keys, or raise spec.storage.quota and, if necessary, spec.storage.size.";
+        return new ClusterAction.Blocked(Obstacle.StoreFull, "The database has reached its quota. " + text);
     }
 
     private static bool HasRoom(Scene scene, MemberAnswer answer) =>

@@ -10,19 +10,21 @@ public static class EndRules
         if (!scene.Wanted.IsDeleting)
             return null;
         if (!scene.Found.HasFinalizer)
-            return new ClusterAction.Nothing("Gone.");
+            return new ClusterAction.Nothing("The cluster is deleted.");
 
         PodFound[] pods = [.. scene.Found.Pods.Where(pod => pod.IsOurs)];
         if (pods.FirstOrDefault(pod => !pod.IsTerminating) is { } pod)
             return new ClusterAction.DeletePod(pod.Member, pod.Uid, pod.Version, "The cluster is being deleted.");
         if (pods.Length > 0)
-            return scene.Wait($"{pods[0].Member}'s pod to end");
+            return scene.Wait($"pod {pods[0].Member} to terminate");
 
-        return Volumes(scene) ?? new ClusterAction.LetGo("Nothing of the cluster is left.");
+        return Volumes(scene) ?? new ClusterAction.LetGo("Cleanup is complete. Removing the finalizer.");
     }
 
     public static ClusterAction? Pause(Scene scene) =>
-        scene.Wanted.IsPaused ? new ClusterAction.Nothing("Paused.") : null;
+        scene.Wanted.IsPaused
+            ? new ClusterAction.Nothing("Reconciliation is paused. Set spec.paused to false to resume.")
+            : null;
 
     public static ClusterAction? RefuseInvalid(Scene scene) =>
         scene.Wanted.Problem is { } problem ? new ClusterAction.Blocked(Obstacle.InvalidSpec, problem) : null;
@@ -37,11 +39,11 @@ public static class EndRules
             if (isKept)
             {
                 return new ClusterAction.RetainVolume(
-                    volume.Member, volume.Uid, "Volumes are kept when the cluster is deleted.");
+                    volume.Member, volume.Uid, "spec.storage.retention.whenDeleted is Retain.");
             }
 
             return volume.IsTerminating
-                ? scene.Wait($"{volume.Member}'s volume to go")
+                ? scene.Wait($"the volume of {volume.Member} to be deleted")
                 : new ClusterAction.DeleteVolume(
                     volume.Member, volume.Uid, volume.Version, "The cluster is being deleted.");
         }

@@ -16,16 +16,16 @@ public static class JoiningRules
 
         bool lostData = member.HadData && (member.Volume is null || member.Volume.IsLost);
         if (lostData)
-            return GiveUp(member, "Its data is gone before it was a voter.");
+            return GiveUp(member, "It lost its data before it finished joining.");
 
         // Before anything is waited for: a pod on a node that is gone never ends, and while there is a learner nothing
         // else can be mended.
         bool isLate = member.IsLearner && scene.Now - member.Record.Since >= scene.Wanted.Times.LearnerDeadline;
         if (isLate && !HasCaughtUp(scene, member))
-            return GiveUp(member, "It did not catch up in time.");
+            return GiveUp(member, "It did not catch up with the leader in time.");
 
         if (member.Volume is null)
-            return new ClusterAction.CreateVolume(member.Name, "For a new member.");
+            return new ClusterAction.CreateVolume(member.Name, "The member is new.");
         bool isEnding = member.Volume.IsTerminating || member.Pod is { IsTerminating: true };
         if (member.IsVoter && isEnding)
             return Voter(scene, member); // repair knows what to do about either
@@ -42,7 +42,7 @@ public static class JoiningRules
             bool isClosed = member is { Record.Phase: MemberPhase.Ready, IsHealthy: true } &&
                 member.Pod is { IsTerminating: false, IsOpenToClients: false };
             if (isClosed)
-                return new ClusterAction.OpenToClients(member.Name, member.Pod!.Uid, "It is a voter.");
+                return new ClusterAction.OpenToClients(member.Name, member.Pod!.Uid, "It is a healthy voter.");
         }
 
         return null;
@@ -55,12 +55,13 @@ public static class JoiningRules
         return member switch
         {
             null => null,
-            { IsVoter: true } => scene.Wait($"all to know that {member.Name} votes"),
-            { IsLearner: true } => scene.Wait($"all voters to know the same members, before {member.Name} votes"),
-            { Pod.IsTerminating: true } => scene.Wait($"{member.Name}'s pod to end"),
+            { IsVoter: true } => scene.Wait($"all members to see that {member.Name} is a voter"),
+            { IsLearner: true } => scene.Wait(
+                $"all voters to agree on the member list before {member.Name} is promoted"),
+            { Pod.IsTerminating: true } => scene.Wait($"pod {member.Name} to terminate"),
             _ when scene.Learner is { } other =>
-                scene.Wait($"the learner {other.Member} to become a voter or leave"),
-            _ => scene.Wait($"all voters to serve and to know the same members, before {member.Name} is added"),
+                scene.Wait($"the learner {other.Member} to be promoted or removed"),
+            _ => scene.Wait($"all voters to be healthy and agree on the member list before {member.Name} is added"),
         };
     }
 
@@ -71,17 +72,18 @@ public static class JoiningRules
         // The member list is the truth: one that was taken out behind our back has left, and so has its data.
         bool wasTakenOut = member.Volume is { MarkedFor: not 0 };
         if (wasTakenOut)
-            return GiveUp(member, "It was taken out of the cluster while it was joining.");
+            return GiveUp(member, "It was removed from the member list while it was joining.");
 
         if (IsTooMany(scene))
-            return GiveUp(member, "It is not wanted any more.");
+            return GiveUp(member, "It is no longer needed to reach spec.replicas.");
 
         if (member.Pod is { IsTerminating: true })
             return null;
         if (member.Pod is { } pod)
-            return new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "It runs, but is no member yet.");
+            return new ClusterAction.DeletePod(
+                member.Name, pod.Uid, pod.Version, "The member has not been added to the cluster yet.");
         if (member.Volume is null)
-            return new ClusterAction.CreateVolume(member.Name, "For a new member.");
+            return new ClusterAction.CreateVolume(member.Name, "The member is new.");
 
         bool isCalm = scene.Learner is null && scene.Quorum.IsWhole && scene.DoViewsAgree &&
             !scene.HasAlarm(AlarmKind.Corrupt);
@@ -95,26 +97,27 @@ public static class JoiningRules
         {
             return isFirstStart
                 ? new ClusterAction.CreatePod(
-                    member.Name, PodStart.JoinCluster, scene.InitialCluster(), "It was added as a learner.")
-                : new ClusterAction.CreatePod(member.Name, PodStart.Resume, "", "Its pod is gone, its data is not.");
+                    member.Name, PodStart.JoinCluster, scene.InitialCluster(), "The member was added as a learner.")
+                : new ClusterAction.CreatePod(member.Name, PodStart.Resume, "", "The member has its data but no pod.");
         }
 
         if (member.Pod.IsTerminating)
-            return scene.Wait($"{member.Name}'s pod to end");
+            return scene.Wait($"pod {member.Name} to terminate");
 
         // A newcomer is told the members once; if they change before it has come up, it can never join.
         bool isMisled = isFirstStart && member.Answer is null && member.Pod.ReadySince is null &&
             member.Pod.InitialCluster.Length > 0 && member.Pod.InitialCluster != scene.InitialCluster();
         return isMisled
             ? new ClusterAction.DeletePod(
-                member.Name, member.Pod.Uid, member.Pod.Version, "The members changed before it could join.")
+                member.Name, member.Pod.Uid, member.Pod.Version, "The member list changed before it could join.")
             : null;
     }
 
     private static ClusterAction? Learner(Scene scene, MemberScene member)
     {
         if (IsTooMany(scene))
-            return new ClusterAction.EnterPhase(member.Name, MemberPhase.Leaving, "It is not wanted any more.");
+            return new ClusterAction.EnterPhase(
+                member.Name, MemberPhase.Leaving, "It is no longer needed to reach spec.replicas.");
 
         if (member.Answer is { } answer && IsOfThisCluster(scene, member, answer))
         {
@@ -124,7 +127,7 @@ public static class JoiningRules
                 return Promote(scene, member);
         }
 
-        return scene.Wait($"{member.Name} to catch up{member.TroubleSuffix}");
+        return scene.Wait($"{member.Name} to catch up with the leader{member.TroubleSuffix}");
     }
 
     private static bool HasCaughtUp(Scene scene, MemberScene member) =>
@@ -139,8 +142,8 @@ public static class JoiningRules
 
         var after = new Quorum(scene.Quorum.Voters + 1, scene.Quorum.Healthy + 1);
         return after.Holds
-            ? new ClusterAction.Promote(member.Name, member.Entry!.Id, "It has caught up.")
-            : scene.Wait("more voters to serve");
+            ? new ClusterAction.Promote(member.Name, member.Entry!.Id, "It has caught up with the leader.")
+            : scene.Wait("more voters to become healthy");
     }
 
     private static ClusterAction? Voter(Scene scene, MemberScene member)
@@ -148,20 +151,20 @@ public static class JoiningRules
         if (member.Answer is not { } answer || !IsOfThisCluster(scene, member, answer))
         {
             // Already a voter, if one that is missing: repair must be able to get at it.
-            return new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, "It has its vote.");
+            return new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, "It joined as a voter.");
         }
 
         // A promotion is over when every member knows of it: one that does not acts on the old configuration.
         if (answer.IsLearner || !scene.DoViewsAgree)
             return null;
         return (ClusterAction?)Mark(scene, member)
-            ?? new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, "It has its vote.");
+            ?? new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, "It joined as a voter.");
     }
 
     private static ClusterAction.MarkVolume? Mark(Scene scene, MemberScene member) =>
         member.Volume!.MarkedFor == 0
             ? new ClusterAction.MarkVolume(
-                member.Name, member.Volume.Uid, scene.Found.Record.ClusterId, "It holds the cluster's data now.")
+                member.Name, member.Volume.Uid, scene.Found.Record.ClusterId, "It now holds the cluster's data.")
             : null;
 
     private static bool IsTooMany(Scene scene) => scene.StayingCount > scene.Wanted.Replicas;

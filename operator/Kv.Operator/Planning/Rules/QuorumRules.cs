@@ -13,7 +13,9 @@ public static class QuorumRules
         return !isLost
             ? null
             : RecoveryRules.RefuseRequest(scene) ?? new ClusterAction.Blocked(
-                Obstacle.DataLost, "No volume with the cluster's data is left. Recover it from a snapshot.");
+                Obstacle.DataLost,
+                "All volumes with the cluster's data are lost. " +
+                "Recover the cluster from a snapshot with the kvoperator.io/recover annotation.");
     }
 
     public static ClusterAction? WaitForQuorum(Scene scene)
@@ -24,7 +26,9 @@ public static class QuorumRules
         if (scene.HasAlarm(AlarmKind.Corrupt) && scene.Found.Members is not null)
         {
             return new ClusterAction.Blocked(
-                Obstacle.Corrupt, "The alarm CORRUPT is raised for so many members that no quorum is beyond doubt.");
+                Obstacle.Corrupt,
+                "The cluster has no quorum of healthy members without a CORRUPT alarm. " +
+                "Recover it with the kvoperator.io/recover annotation.");
         }
 
         // Full volumes may be what ends the members. To let them grow changes nobody, and needs nobody's consent.
@@ -34,19 +38,24 @@ public static class QuorumRules
         string missing = string.Join(
             ", ", scene.Members.Where(member => !member.IsHealthy && member.Record.Phase != MemberPhase.Joining)
                 .Select(member => member.Name + Trouble(member)));
-        string text = $"Not enough voters serve; missing: {missing}";
+        string text = missing.Length == 0 ? "" : $". Unavailable members: {missing}";
         bool isLost = scene.Found.Record.QuorumLostSince is { } since &&
             scene.Now - since >= scene.Wanted.Times.QuorumLostAfter;
-        return isLost ? new ClusterAction.Blocked(Obstacle.QuorumLost, text + ".") : scene.Wait(text);
+        return isLost
+            ? new ClusterAction.Blocked(
+                Obstacle.QuorumLost,
+                $"The cluster has lost quorum{text}. Bring the members back or, if they are permanently lost, " +
+                "recover the cluster with the kvoperator.io/recover annotation.")
+            : scene.Wait($"a quorum of voters{text}");
     }
 
     private static string Trouble(MemberScene member) => member switch
     {
-        { HasVolume: false } => " (its volume is gone)",
+        { HasVolume: false } => " (its volume is lost)",
         { Pod: null } => " (it has no pod)",
         { Pod.TroubleText.Length: > 0 } => $" ({member.Pod.TroubleText})",
-        { Answer: null } => " (it does not answer)",
-        { Answer.LeaderId: 0 } => " (it sees no leader)",
+        { Answer: null } => " (it does not respond)",
+        { Answer.LeaderId: 0 } => " (it has no leader)",
         _ => "",
     };
 }

@@ -14,10 +14,11 @@ public static class ReattachRules
         if (member.Pod is not { IsTerminating: false } pod)
             return null;
         if (pod.IsFinished)
-            return new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "The pod has ended.");
+            return new ClusterAction.DeletePod(
+                member.Name, pod.Uid, pod.Version, "The pod has stopped and will not restart.");
         return member.IsOutdated && member.IsIdle
             ? new ClusterAction.DeletePod(
-                member.Name, pod.Uid, pod.Version, "It does not run, and its template is outdated.")
+                member.Name, pod.Uid, pod.Version, "The pod is not running, and its settings are outdated.")
             : null;
     }
 
@@ -30,7 +31,7 @@ public static class ReattachRules
             if (isWanted && member.Pod is null && member.HasData)
             {
                 return new ClusterAction.CreatePod(
-                    member.Name, PodStart.Resume, "", "Its pod is gone, its data is not.");
+                    member.Name, PodStart.Resume, "", "The member has its data but no pod.");
             }
         }
 
@@ -41,7 +42,7 @@ public static class ReattachRules
     /// the next one is there.</summary>
     public static ClusterAction? AwaitEnd(Scene scene) =>
         scene.Ready.FirstOrDefault(member => member.Pod is { IsTerminating: true }) is { } member
-            ? scene.Wait($"{member.Name}'s pod to end and come back")
+            ? scene.Wait($"pod {member.Name} to terminate and be recreated")
             : null;
 
     /// <summary>A volume that was deleted before its member was in goes once no pod has it; then there can be
@@ -49,5 +50,5 @@ public static class ReattachRules
     internal static ClusterAction Unmount(Scene scene, MemberScene member) =>
         member.Pod is { IsTerminating: false } pod
             ? new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "Its volume was deleted.")
-            : scene.Wait($"{member.Name}'s volume to go");
+            : scene.Wait($"the volume of {member.Name} to be deleted");
 }

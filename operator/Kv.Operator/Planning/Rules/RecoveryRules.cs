@@ -34,7 +34,8 @@ public static class RecoveryRules
     public static ClusterAction? RefuseNeedless(Scene scene) => scene.Wanted.Recovery is { } request
         ? new ClusterAction.Blocked(
             Obstacle.RecoveryRefused,
-            request.Problem ?? "A quorum of the members serves: there is nothing to recover. Remove the annotation.")
+            request.Problem ??
+                "The cluster has quorum, so there is nothing to recover. Remove the kvoperator.io/recover annotation.")
         : null;
 
     private static bool IsWanted(Scene scene) =>
@@ -66,7 +67,8 @@ public static class RecoveryRules
         MemberScene[] voters = [.. scene.Members.Where(member => member.Record.Phase != MemberPhase.Joining)];
         int ready = voters.Count(member => member.Pod is { IsTerminating: false, ReadySince: not null });
         if (voters.Length > 0 && ready >= new Quorum(voters.Length, ready).Size)
-            return $"Kubernetes calls {ready} of {voters.Length} members ready: a quorum may serve unseen.";
+            return $"Recovery is refused: {ready} of {voters.Length} pods are ready, so the cluster may still have " +
+                "quorum. Check that the operator can reach the members.";
 
         return request.Survivor.Length > 0 ? ProblemOfSurvivor(scene, request.Survivor) : scene.Found.SnapshotProblem;
     }
@@ -83,12 +85,13 @@ public static class RecoveryRules
             .. scene.Members.Where(member => member is { HasData: true, Record.Phase: not MemberPhase.Joining })
                 .Select(member => member.Name),
         ];
-        string choice = fit.Length > 0 ? $"It could be {string.Join(" or ", fit)}." : "No member has its data.";
+        string choice = fit.Length > 0 ? $"Choose {string.Join(" or ", fit)} instead." :
+            "No voter still has its data, so recover from a snapshot.";
         string why = survivor switch
         {
             null => "is not a member",
-            { HasData: false } => "has lost its volume, or never had data",
-            _ => "never had a vote",
+            { HasData: false } => "has lost its volume or never had data",
+            _ => "never became a voter",
         };
         return $"{name} cannot be the survivor: it {why}. {choice}";
     }
@@ -106,31 +109,31 @@ public static class RecoveryRules
                 FirstSerial = scene.Found.Record.NextSerial,
             },
             request.Survivor.Length > 0
-                ? $"Asked for: {request.Survivor} goes on alone."
-                : $"Asked for: the cluster begins again with the snapshot {request.Snapshot}.");
+                ? $"Starting the requested recovery from the surviving member {request.Survivor}."
+                : $"Starting the requested recovery from the snapshot {request.Snapshot}.");
     }
 
     private static ClusterAction Fence(Scene scene, RecoveryRecord recovery)
     {
         if (scene.HasFormed && scene.Wanted.Recovery?.Text != recovery.Request)
-            return new ClusterAction.EndRecovery("Withdrawn before anything was changed.");
+            return new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.");
         if (scene.HasFormed && scene.Quorum.Holds)
-            return new ClusterAction.EndRecovery("Not needed: a quorum serves again.");
+            return new ClusterAction.EndRecovery("The recovery was cancelled because the cluster has quorum again.");
 
         PodFound? last = null;
         foreach (PodFound pod in scene.Found.Pods.Where(pod => pod.IsOurs)
             .OrderBy(pod => pod.IsTerminating).ThenBy(pod => pod.Member == recovery.Survivor))
         {
             if (!pod.IsTerminating)
-                return DeletePod(pod, "No member may run while the cluster is recovered.");
+                return DeletePod(pod, "All members must stop before the recovery.");
             last = pod;
         }
 
         if (last is not null)
             return AwaitEnd(scene, last);
         return recovery.Survivor.Length > 0
-            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Forcing, "No member runs any more.")
-            : new ClusterAction.AdvanceRecovery(RecoveryStep.Clearing, "No member runs any more.");
+            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Forcing, "All members have stopped for the recovery.")
+            : new ClusterAction.AdvanceRecovery(RecoveryStep.Clearing, "All members have stopped for the recovery.");
     }
 
     private static ClusterAction Force(Scene scene, RecoveryRecord recovery)
@@ -143,53 +146,57 @@ public static class RecoveryRules
         {
             return new ClusterAction.Blocked(
                 Obstacle.RecoveryFailed,
-                $"The volume of {recovery.Survivor} is gone. Ask for a recovery from a snapshot instead.");
+                $"The volume of the survivor {recovery.Survivor} is lost. Request a recovery from a snapshot instead.");
         }
 
         if (survivor.Pod is not { } pod)
         {
             return new ClusterAction.CreatePod(
-                survivor.Name, PodStart.Survive, "", "It keeps a copy of its data, and becomes a cluster of its own.");
+                survivor.Name,
+                PodStart.Survive,
+                "",
+                "The survivor backs up its data and starts as a single-member cluster.");
         }
 
         if (pod.IsTerminating)
             return AwaitEnd(scene, pod);
         if (pod.Recovery != recovery.Number)
-            return DeletePod(pod, "It was not made for this recovery.");
+            return DeletePod(pod, "The pod was not created for this recovery.");
         if (Mend(scene, survivor) is { } mending)
             return mending;
         if (pod.Trouble == PodTrouble.InitFailing)
         {
             return new ClusterAction.Blocked(
                 Obstacle.RecoveryFailed,
-                $"{survivor.Name}: {pod.TroubleText}.{VolumeRules.SuffixOf(scene, survivor)}");
+                $"The survivor {survivor.Name} cannot start: " +
+                $"{pod.TroubleText}.{VolumeRules.SuffixOf(scene, survivor)}");
         }
 
         return IsAlone(scene, survivor)
-            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Restarting, $"{survivor.Name} is the only member.")
-            : scene.Wait($"{survivor.Name} to be the only member{survivor.TroubleSuffix}");
+            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Restarting, $"{survivor.Name} is now the only member.")
+            : scene.Wait($"{survivor.Name} to start as a single-member cluster{survivor.TroubleSuffix}");
     }
 
     private static ClusterAction Restart(Scene scene, RecoveryRecord recovery)
     {
         MemberScene? survivor = scene.Members.FirstOrDefault(member => member.Name == recovery.Survivor);
         if (survivor is not { HasData: true })
-            return new ClusterAction.AdvanceRecovery(RecoveryStep.Forcing, "The survivor is gone.");
+            return new ClusterAction.AdvanceRecovery(RecoveryStep.Forcing, "The survivor has lost its data.");
         if (survivor.Pod is not { } pod)
         {
             return new ClusterAction.CreatePod(
-                survivor.Name, PodStart.Resume, "", "It starts as any other, now that it is the only member.");
+                survivor.Name, PodStart.Resume, "", "The survivor is now the only member and starts normally.");
         }
 
         if (pod.IsTerminating)
             return AwaitEnd(scene, pod);
         if (pod.Recovery != 0)
-            return DeletePod(pod, "It must not be forced again when others have joined it.");
+            return DeletePod(pod, "The survivor must leave recovery mode before other members join.");
         if (Mend(scene, survivor) is { } mending)
             return mending;
         return IsAlone(scene, survivor)
-            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, $"{survivor.Name} serves.")
-            : scene.Wait($"{survivor.Name} to serve{survivor.TroubleSuffix}");
+            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, $"The survivor {survivor.Name} is healthy.")
+            : scene.Wait($"{survivor.Name} to become healthy{survivor.TroubleSuffix}");
     }
 
     /// <summary>What may keep the survivor from starting is mended here as soon as the specification says how: nothing
@@ -199,19 +206,20 @@ public static class RecoveryRules
 
     private static ClusterAction Clear(Scene scene, RecoveryRecord recovery) =>
         PutAside(scene, recovery, member => scene.Wanted.SerialOf(member) < recovery.FirstSerial)
-        ?? new ClusterAction.AdvanceRecovery(RecoveryStep.Seeding, "Nothing of the old cluster is in the way.");
+        ?? new ClusterAction.AdvanceRecovery(
+            RecoveryStep.Seeding, "The old members are removed. Restoring the snapshot.");
 
     /// <summary>What forms the cluster is the rule that always does.</summary>
     private static ClusterAction.AdvanceRecovery? Seed(Scene scene) => scene.HasFormed
-        ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, "The cluster has formed from the snapshot.")
+        ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, "The cluster was restored from the snapshot.")
         : null;
 
     private static ClusterAction End(Scene scene, RecoveryRecord recovery) =>
         scene.Wanted.Recovery?.Text == recovery.Request
-            ? new ClusterAction.DropRequest(recovery.Request, "The recovery is done.")
+            ? new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.")
             : new ClusterAction.EndRecovery(recovery.Survivor.Length > 0
-                ? $"{recovery.Survivor} went on with its data; the claims of the others are kept."
-                : $"Began again with the snapshot {recovery.Snapshot}; the claims of all members before are kept.");
+                ? $"Recovered from the survivor {recovery.Survivor}. The volumes of the other members are retained."
+                : $"Recovered from the snapshot {recovery.Snapshot}. The volumes of the old members are retained.");
 
     /// <summary>Takes what was of others out of the way for good: the pods, should there be any again, then the mark on
     /// the claims that keeps them from being taken for the cluster's, then the record.</summary>
@@ -221,7 +229,7 @@ public static class RecoveryRules
         {
             return pod.IsTerminating
                 ? AwaitEnd(scene, pod)
-                : DeletePod(pod, "It is not to be a member any more.");
+                : DeletePod(pod, "It is not part of the recovered cluster.");
         }
 
         VolumeFound? volume = scene.Found.Volumes.FirstOrDefault(volume =>
@@ -229,11 +237,14 @@ public static class RecoveryRules
         if (volume is not null)
         {
             return new ClusterAction.FenceVolume(
-                volume.Member, volume.Uid, recovery.Number, "It is kept, and no member uses it any more.");
+                volume.Member,
+                volume.Uid,
+                recovery.Number,
+                "Its data is kept, but the recovered cluster does not use it.");
         }
 
         return scene.Members.FirstOrDefault(member => isOther(member.Name)) is { } other
-            ? new ClusterAction.Forget(other.Name, "It is not to be a member any more.")
+            ? new ClusterAction.Forget(other.Name, "It is not part of the recovered cluster.")
             : null;
     }
 
@@ -244,6 +255,6 @@ public static class RecoveryRules
         new(pod.Member, pod.Uid, pod.Version, why);
 
     private static ClusterAction.Wait AwaitEnd(Scene scene, PodFound pod) => scene.Wait(
-        $"{pod.Member}'s pod to end; if its node{(pod.Node.Length > 0 ? " " + pod.Node : "")} is gone for good, " +
-        "mark that as out of service");
+        $"pod {pod.Member} to terminate. If its node{(pod.Node.Length > 0 ? " " + pod.Node : "")} is permanently " +
+        "down, add the taint node.kubernetes.io/out-of-service to the node");
 }

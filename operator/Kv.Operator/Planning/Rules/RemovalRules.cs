@@ -18,8 +18,9 @@ public static class RemovalRules
             return null;
         return scene.DoViewsAgree
             ? new ClusterAction.Blocked(
-                Obstacle.QuorumAtRisk, $"{member.Name} cannot be removed: too few of the others serve.")
-            : scene.Wait($"all voters to know the same members, before {member.Name} is removed");
+                Obstacle.QuorumAtRisk,
+                $"{member.Name} cannot be removed without losing quorum. Repair the unhealthy members first.")
+            : scene.Wait($"all voters to agree on the member list before {member.Name} is removed");
     }
 
     /// <summary>Stands below all that is done to members: a pod on a node that is gone may never end, and who is no
@@ -27,9 +28,9 @@ public static class RemovalRules
     public static ClusterAction? AwaitRemains(Scene scene) => Going(scene).FirstOrDefault() switch
     {
         null => null,
-        { } member when !scene.DoViewsAgree => scene.Wait($"all to know that {member.Name} has left"),
-        { Pod: not null } member => scene.Wait($"{member.Name}'s pod to end"),
-        { } member => scene.Wait($"{member.Name}'s volume to go"),
+        { } member when !scene.DoViewsAgree => scene.Wait($"all members to see that {member.Name} was removed"),
+        { Pod: not null } member => scene.Wait($"pod {member.Name} to terminate"),
+        { } member => scene.Wait($"the volume of {member.Name} to be deleted"),
     };
 
     private static IEnumerable<MemberScene> Going(Scene scene) =>
@@ -47,7 +48,8 @@ public static class RemovalRules
     private static ClusterAction? FromCluster(Scene scene, MemberScene member, MemberEntry entry)
     {
         if (IsWantedAgain(scene, member))
-            return new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, "It is wanted after all.");
+            return new ClusterAction.EnterPhase(
+                member.Name, MemberPhase.Ready, "It is needed again to reach spec.replicas.");
         if (!scene.DoViewsAgree)
             return null;
 
@@ -57,7 +59,7 @@ public static class RemovalRules
         if (!isAllowed)
             return null;
 
-        return MoveLeaderFrom(scene, member, "It is about to leave.")
+        return MoveLeaderFrom(scene, member, "The current leader is about to be removed.")
             ?? new ClusterAction.Remove(member.Name, entry.Id, member.Record.Reason);
     }
 
@@ -81,7 +83,7 @@ public static class RemovalRules
         if (member.Pod is { IsTerminating: true })
             return null;
         if (member.Pod is { } pod)
-            return new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "It is no member any more.");
+            return new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "The member was removed.");
 
         // An old data directory under a name that comes back would say "removed from the cluster"; names do not come
         // back, but what is broken is not worth keeping either.
@@ -91,11 +93,12 @@ public static class RemovalRules
             if (volume.IsTerminating)
                 return null;
             return isKept
-                ? new ClusterAction.RetainVolume(member.Name, volume.Uid, "Volumes of members that leave are kept.")
-                : new ClusterAction.DeleteVolume(member.Name, volume.Uid, volume.Version, "It is no member any more.");
+                ? new ClusterAction.RetainVolume(
+                    member.Name, volume.Uid, "spec.storage.retention.whenScaled is Retain.")
+                : new ClusterAction.DeleteVolume(member.Name, volume.Uid, volume.Version, "The member was removed.");
         }
 
-        return new ClusterAction.Forget(member.Name, "Nothing of it is left.");
+        return new ClusterAction.Forget(member.Name, "Its removal is complete.");
     }
 
     /// <summary>Whether the user asked for more members again before this one was taken out.</summary>

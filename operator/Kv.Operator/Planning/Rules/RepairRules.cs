@@ -18,17 +18,19 @@ public static class RepairRules
     private static ClusterAction? Repair(Scene scene, MemberScene member)
     {
         if (member.Entry is null)
-            return Replace(member, "Somebody took it out of the cluster.");
+            return Replace(member, "It was removed from the member list, but not by the operator.");
         if (member.IsLearner)
-            return new ClusterAction.EnterPhase(member.Name, MemberPhase.Joining, "It has no vote yet.");
+            return new ClusterAction.EnterPhase(member.Name, MemberPhase.Joining, "It is still a learner.");
         if (!member.HasData)
             return ReplaceIfAllowed(scene, member, WhatBecameOfData(member));
         if (member.Pod is null or { IsTerminating: true })
-            return scene.Wait($"{member.Name}'s pod to end and come back");
+            return scene.Wait($"pod {member.Name} to terminate and be recreated");
         if (HasBadData(scene, member))
         {
             return ReplaceIfAllowed(
-                scene, member, "It cannot start with its data, while others can with the same settings.");
+                scene,
+                member,
+                "It keeps crashing while other members run with the same settings, so its data is probably damaged.");
         }
 
         if (IsCanary(scene, member))
@@ -45,7 +47,8 @@ public static class RepairRules
         return member.IsHealthy
             ? null // the last one that serves, on a volume that goes when it ends: reported, and lived with
             : new ClusterAction.Blocked(
-                Obstacle.QuorumAtRisk, $"{member.Name} cannot be replaced: too few of the others serve. {why}");
+                Obstacle.QuorumAtRisk,
+                $"{member.Name} cannot be replaced without losing quorum. {why} Repair the other members first.");
     }
 
     private static ClusterAction.EnterPhase Replace(MemberScene member, string why) =>
@@ -53,10 +56,10 @@ public static class RepairRules
 
     private static string WhatBecameOfData(MemberScene member) => member.Volume switch
     {
-        null => "Its volume is gone.",
+        null => "Its PersistentVolumeClaim is missing.",
         { IsTerminating: true } => "Its volume was deleted.",
-        { IsLost: true } => "What its volume was bound to is lost.",
-        _ => "Its volume is another one, without its data.",
+        { IsLost: true } => "Its PersistentVolume is lost.",
+        _ => "Its volume was replaced and no longer holds its data.",
     };
 
     /// <summary>Crashing again and again is the data's fault only if the same template runs elsewhere; and running
@@ -78,8 +81,9 @@ public static class RepairRules
         return isStalled
             ? new ClusterAction.Blocked(
                 Obstacle.RolloutStalled,
-                $"{member.Name} does not serve with the new settings{member.TroubleSuffix}; the others keep the old.")
-            : scene.Wait($"{member.Name} to serve with the new settings{member.TroubleSuffix}");
+                $"{member.Name} is unhealthy with the new settings{member.TroubleSuffix}. " +
+                "The rolling update has stopped. Fix or revert the change to the spec.")
+            : scene.Wait($"{member.Name} to become healthy with the new settings{member.TroubleSuffix}");
     }
 
     private static ClusterAction Restart(Scene scene, MemberScene member)
@@ -99,7 +103,7 @@ public static class RepairRules
         if (restarts < times.RestartsMax)
         {
             return new ClusterAction.RestartPod(
-                member.Name, member.Pod.Uid, member.Pod.Version, "It does not serve.")
+                member.Name, member.Pod.Uid, member.Pod.Version, "The member is unhealthy.")
             { IsRepair = true };
         }
 
@@ -107,9 +111,10 @@ public static class RepairRules
         if (member.Pod.ReadySince is not null)
         {
             return scene.Wait(
-                $"{member.Name} to answer the operator: its pod is ready, so something between them is in the way");
+                $"{member.Name} to respond to the operator. " +
+                "Its pod is ready, so check the network and any NetworkPolicy between them");
         }
 
-        return ReplaceIfAllowed(scene, member, $"It does not serve after {restarts} restarts.") ?? wait;
+        return ReplaceIfAllowed(scene, member, $"It is still unhealthy after {restarts} restarts.") ?? wait;
     }
 }

@@ -18,9 +18,9 @@ public static class RollRules
         string gone = string.Join(", ", then.Except(now));
         return new ClusterAction.Blocked(
             Obstacle.MembersChanged,
-            "The members have changed during the roll, and not by the operator; come: " +
-            $"{(come.Length == 0 ? "none" : come)}, gone: {(gone.Length == 0 ? "none" : gone)}. " +
-            "Take it back, or change the settings once more to go on.");
+            "The member list was changed outside the operator during a rolling update (added: " +
+            $"{(come.Length == 0 ? "none" : come)}; removed: {(gone.Length == 0 ? "none" : gone)}). " +
+            "To continue, undo that change, or change the pod settings in the spec again.");
     }
 
     /// <summary>What is written down of the members before one of them is restarted.</summary>
@@ -43,7 +43,7 @@ public static class RollRules
         if (outdated.Length == 0)
             return null;
         if (!scene.DoViewsAgree)
-            return scene.Wait("all voters to know the same members");
+            return scene.Wait("all voters to agree on the member list");
         if (scene.Ready.FirstOrDefault(member => !IsStable(scene, member)) is { } young)
             return Settle(scene, young);
 
@@ -60,10 +60,11 @@ public static class RollRules
         if (!scene.Quorum.AllowsStopOf(member.IsHealthy))
         {
             return new ClusterAction.Blocked(
-                Obstacle.QuorumAtRisk, $"{member.Name} cannot be restarted: too few of the others serve.");
+                Obstacle.QuorumAtRisk,
+                $"{member.Name} cannot be restarted without losing quorum. Repair the unhealthy members first.");
         }
 
-        return RemovalRules.MoveLeaderFrom(scene, member, "It is about to be restarted.")
+        return RemovalRules.MoveLeaderFrom(scene, member, "The current leader is about to be restarted.")
             ?? new ClusterAction.RestartPod(member.Name, member.Pod!.Uid, member.Pod.Version, why)
             {
                 RollsTo = member.IsOutdated ? scene.Wanted.Template : "",
@@ -82,7 +83,8 @@ public static class RollRules
         return isStalled
             ? new ClusterAction.Blocked(
                 Obstacle.RolloutStalled,
-                $"{member.Name} does not become ready with the new settings{member.TroubleSuffix}.")
-            : scene.Wait($"{member.Name} to settle with the new settings");
+                $"{member.Name} did not become ready with the new settings{member.TroubleSuffix}. " +
+                "Fix or revert the change to the spec.")
+            : scene.Wait($"{member.Name} to stay ready with the new settings");
     }
 }

@@ -11,7 +11,7 @@ public static class ScaleRules
             .Where(member => member is { IsHealthy: false, Entry: not null })
             .MaxBy(member => member.Record.Serial);
         return isTooMany && sick is not null && scene.CanSpare(sick)
-            ? Leave(sick, "There is one member too many, and it does not serve.")
+            ? Leave(sick, "The cluster is scaling down, and this member is unhealthy.")
             : null;
     }
 
@@ -26,14 +26,14 @@ public static class ScaleRules
         if (isJoining || scene.StayingCount >= scene.Wanted.Replicas)
             return null;
         if (!scene.Quorum.IsWhole)
-            return scene.Wait("all voters to serve");
+            return scene.Wait("all voters to become healthy");
 
         int serial = scene.Found.Record.NextSerial;
         return new ClusterAction.Join(
             scene.Wanted.MemberName(serial),
             serial,
             IsSeed: false,
-            $"Members wanted: {scene.Wanted.Replicas}; there: {scene.StayingCount}.");
+            $"spec.replicas is {scene.Wanted.Replicas}, and the member count is {scene.StayingCount}.");
     }
 
     private static ClusterAction? Shrink(Scene scene)
@@ -50,8 +50,8 @@ public static class ScaleRules
             .ThenByDescending(member => member.Record.Serial)
             .First();
         return scene.CanSpare(victim)
-            ? Leave(victim, $"Members wanted: {scene.Wanted.Replicas}; there: {scene.StayingCount}.")
-            : scene.Wait("more voters to serve");
+            ? Leave(victim, $"spec.replicas is {scene.Wanted.Replicas}, and the member count is {scene.StayingCount}.")
+            : scene.Wait("more voters to become healthy");
     }
 
     /// <summary>How many members are where this one is, itself among them; 0 if nobody knows where that is.</summary>

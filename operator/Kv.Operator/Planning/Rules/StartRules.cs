@@ -5,7 +5,7 @@ namespace Kv.Operator.Planning.Rules;
 public static class StartRules
 {
     public static ClusterAction? TakeInHand(Scene scene) =>
-        scene.Found.HasFinalizer ? null : new ClusterAction.TakeInHand("New.");
+        scene.Found.HasFinalizer ? null : new ClusterAction.TakeInHand("Adding the finalizer to the new cluster.");
 
     /// <summary>What stands where ours should be is never taken over, overwritten or deleted.</summary>
     public static ClusterAction? RefuseForeignObjects(Scene scene)
@@ -16,15 +16,15 @@ public static class StartRules
             {
                 return new ClusterAction.Blocked(
                     Obstacle.ForeignObject,
-                    $"A PersistentVolumeClaim for {member.Name} exists that does not belong to this cluster. " +
-                    "Delete or rename it if its data is not needed.");
+                    $"The PersistentVolumeClaim for {member.Name} already exists and does not belong to this " +
+                    "cluster. Delete it if its data is not needed, or give the KvCluster another name.");
             }
 
             if (member.Pod is { IsOurs: false })
             {
                 return new ClusterAction.Blocked(
                     Obstacle.ForeignObject,
-                    $"A Pod named {member.Name} exists that does not belong to this cluster. Delete it.");
+                    $"The Pod {member.Name} already exists and does not belong to this cluster. Delete the Pod.");
             }
         }
 
@@ -40,7 +40,8 @@ public static class StartRules
                 .Where(volume => volume is { IsOurs: true, IsRetained: false, IsTerminating: false }),
         ];
         if (!scene.HasFormed && ours.FirstOrDefault(volume => volume.MarkedFor != 0) is { } marked)
-            return new ClusterAction.LatchCluster(marked.MarkedFor, $"{marked.Member}'s volume holds its data.");
+            return new ClusterAction.LatchCluster(
+                marked.MarkedFor, $"Restored the cluster ID from the volume of {marked.Member}.");
 
         if (ours.FirstOrDefault(volume => scene.Found.Record.Find(volume.Member) is null) is { } unknown)
             return Recall(scene, unknown);
@@ -49,7 +50,8 @@ public static class StartRules
             pod is { IsOurs: true, IsTerminating: false } && scene.Found.Record.Find(pod.Member) is null);
         return stray is null
             ? RecallFromMembers(scene)
-            : new ClusterAction.DeletePod(stray.Member, stray.Uid, stray.Version, "A pod of no known member.");
+            : new ClusterAction.DeletePod(
+                stray.Member, stray.Uid, stray.Version, "The pod belongs to no known member.");
     }
 
     /// <summary>A member of our making that is not on record: it was added by a request that was thought lost. As a
@@ -65,7 +67,7 @@ public static class StartRules
                 stray.Member,
                 scene.Wanted.SerialOf(stray.Member),
                 MemberPhase.Joining,
-                "It is a member, but was not on record.");
+                "It is in the member list but was missing from the status.");
     }
 
     public static ClusterAction? Bootstrap(Scene scene)
@@ -83,25 +85,25 @@ public static class StartRules
             {
                 return new ClusterAction.Blocked(
                     Obstacle.DataLost,
-                    "The status of this cluster is gone, and of its claims only those are left that were put aside. " +
-                    "Delete them to begin empty, or begin another cluster with a snapshot.");
+                    "The status of this cluster is lost, and only retained PersistentVolumeClaims of former members " +
+                    "remain. Delete them to start an empty cluster, or create a new KvCluster from a snapshot.");
             }
 
             int serial = scene.Found.Record.NextSerial;
             return new ClusterAction.Join(
-                scene.Wanted.MemberName(serial), serial, IsSeed: true, "The cluster begins with one member.");
+                scene.Wanted.MemberName(serial), serial, IsSeed: true, "It is the cluster's first member.");
         }
 
         if (seed.Pod is null && scene.Found.SnapshotProblem is { } problem)
             return new ClusterAction.Blocked(Obstacle.RestoreFailed, problem);
         if (seed.Volume is null)
-            return new ClusterAction.CreateVolume(seed.Name, "For the first member.");
+            return new ClusterAction.CreateVolume(seed.Name, "This is the cluster's first member.");
         if (seed.Volume.IsTerminating)
             return ReattachRules.Unmount(scene, seed);
         if (seed.Pod is null)
         {
             return new ClusterAction.CreatePod(
-                seed.Name, PodStart.FormCluster, "", "The first member forms a cluster.");
+                seed.Name, PodStart.FormCluster, "", "The first member forms the cluster.");
         }
 
         if ((VolumeRules.GrowFirst(scene, seed) ?? ReattachRules.ClearAway(scene)) is { } mending)
@@ -126,7 +128,8 @@ public static class StartRules
             ? new ClusterAction.LatchCluster(seed.Answer!.ClusterId, $"{seed.Name} formed the cluster.")
             : new ClusterAction.Blocked(
                 Obstacle.UnexpectedMembers,
-                $"{seed.Name} should have formed a cluster of its own, but is in one of {members.Count} members.");
+                $"{seed.Name} should have formed a new cluster by itself, but reports an unexpected member list of " +
+                $"size {members.Count}. Check whether its volume holds another cluster's data.");
     }
 
     private static ClusterAction? Recall(Scene scene, VolumeFound volume)
@@ -136,9 +139,11 @@ public static class StartRules
             return null;
 
         if (!scene.HasFormed)
-            return new ClusterAction.Join(volume.Member, serial, IsSeed: true, "Its volume is there, unused.");
+            return new ClusterAction.Join(
+                volume.Member, serial, IsSeed: true, "An unused volume already exists for it.");
 
         MemberPhase phase = volume.MarkedFor == 0 ? MemberPhase.Joining : MemberPhase.Ready;
-        return new ClusterAction.Recall(volume.Member, serial, phase, "Its volume is there, but it was not on record.");
+        return new ClusterAction.Recall(
+            volume.Member, serial, phase, "It has a volume but was missing from the status.");
     }
 }

@@ -10,8 +10,8 @@ public static class UpgradeRules
         scene.Wanted.Upgrade is { TakesSnapshot: true, HasDestination: false } upgrade && RecordOf(scene) is null
             ? new ClusterAction.SkipSnapshot(
                 upgrade.From,
-                $"No snapshot is taken before the upgrade to {upgrade.To}: neither spec.upgrade.destination nor " +
-                "spec.snapshots says where to keep it.")
+                $"Upgrading to {upgrade.To} without a snapshot, because neither spec.upgrade.destination nor " +
+                "spec.snapshots is set.")
             : null;
 
     public static ClusterAction? TakeSnapshot(Scene scene)
@@ -26,17 +26,26 @@ public static class UpgradeRules
         return scene.Found.UpgradeSnapshot switch
         {
             { IsMisplaced: true, EndedAt: null } misplaced => new ClusterAction.DropSnapshot(
-                asked.Name, misplaced.Uid, misplaced.Version, $"{asked.Name} is made anew for another place."),
-            { IsMisplaced: true } => scene.Wait($"the snapshot {asked.Name} to go, which is made anew elsewhere"),
+                asked.Name,
+                misplaced.Uid,
+                misplaced.Version,
+                $"Recreating the snapshot {asked.Name} because its destination changed."),
+            { IsMisplaced: true } => scene.Wait(
+                $"the snapshot {asked.Name} to be deleted and recreated with the new destination"),
             null => new ClusterAction.TakeSnapshot(
-                asked.Name, asked.Attempt, asked.At, upgrade.From, $"It comes before the upgrade to {upgrade.To}."),
+                asked.Name,
+                asked.Attempt,
+                asked.At,
+                upgrade.From,
+                $"The upgrade to {upgrade.To} starts once it is verified."),
             { IsOurs: false } => Ask(scene, upgrade, asked.Attempt + 1),
-            { IsGood: true } => new ClusterAction.AcceptSnapshot(asked.Name, $"{asked.Name} was found right."),
+            { IsGood: true } => new ClusterAction.AcceptSnapshot(
+                asked.Name, $"The snapshot {asked.Name} is verified. The upgrade can start."),
             { EndedAt: { } ended } when scene.Now - ended >= scene.Wanted.Times.BetweenUpgradeSnapshots =>
                 Ask(scene, upgrade, asked.Attempt + 1),
             { EndedAt: not null } failed => Report(asked, upgrade, failed),
             { Trouble.Length: > 0 } waiting => Report(asked, upgrade, waiting),
-            _ => scene.Wait($"the snapshot {asked.Name}, which comes before the upgrade to {upgrade.To}"),
+            _ => scene.Wait($"the snapshot {asked.Name} to complete before the upgrade to {upgrade.To}"),
         };
     }
 
@@ -58,12 +67,11 @@ public static class UpgradeRules
             attempt,
             scene.Now,
             upgrade.From,
-            $"It comes before the upgrade to {upgrade.To}.");
+            $"The upgrade to {upgrade.To} starts once it is verified.");
     }
 
     private static ClusterAction.Blocked Report(
         UpgradeSnapshot asked, UpgradeWanted upgrade, UpgradeSnapshotFound found) => new(
         Obstacle.UpgradeSnapshotFailed,
-        $"The snapshot {asked.Name} before the upgrade to {upgrade.To} is not taken: {found.Trouble} " +
-        "The members keep their version.");
+        $"The upgrade to {upgrade.To} is on hold because the snapshot {asked.Name} has not succeeded. {found.Trouble}");
 }

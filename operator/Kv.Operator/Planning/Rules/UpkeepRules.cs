@@ -10,7 +10,7 @@ public static class UpkeepRules
         MemberScene? next = DueMember(scene);
         return next is null || scene.Found.IsSnapshotTaken
             ? null
-            : new ClusterAction.Defragment(next.Name, "Much of its store is free.");
+            : new ClusterAction.Defragment(next.Name, "Its unused space has reached the defragmentation threshold.");
     }
 
     /// <summary>Whose store is to be shortened, if no snapshot is being taken; null for nobody's.</summary>

@@ -6,7 +6,7 @@ public static class VersionRules
 {
     /// <summary>A version is asked for that members may not be taken to.</summary>
     public static ClusterAction? Refuse(Scene scene) => scene.Wanted.VersionRefusal is { } refusal
-        ? new ClusterAction.Blocked(Obstacle.UnsupportedVersion, refusal + " The members keep their version.")
+        ? new ClusterAction.Blocked(Obstacle.UnsupportedVersion, refusal + " The members keep their current version.")
         : null;
 
     /// <summary>An image whose tag is not what is in it: the steps from there on would be the wrong ones.</summary>
@@ -22,7 +22,8 @@ public static class VersionRules
             ? null
             : new ClusterAction.Blocked(
                 Obstacle.UnexpectedVersion,
-                $"The image of {other.Name} is called {wanted}, and what runs is {other.Answer!.Version}.");
+                $"The image of {other.Name} is tagged {wanted}, but the member reports version " +
+                $"{other.Answer!.Version}. Use an image whose tag matches its version.");
     }
 
     /// <summary>A roll to another version is over when all members agree what their data is of.</summary>
@@ -30,7 +31,7 @@ public static class VersionRules
     {
         int versions = scene.Ready.Where(member => member.IsHealthy)
             .Select(member => member.Answer!.DataVersion).Distinct(StringComparer.Ordinal).Count();
-        return versions > 1 ? scene.Wait("all members to agree on the version of their data") : null;
+        return versions > 1 ? scene.Wait("all members to agree on the storage version") : null;
     }
 
     /// <summary>In the end all members have to say the same of the version of the cluster, and none that one of them
@@ -49,7 +50,9 @@ public static class VersionRules
             if (VersionSteps.Parse(member.Answer!.Version) is { } runs && VersionSteps.IsLater(cluster, runs))
             {
                 return new ClusterAction.Blocked(
-                    Obstacle.UnexpectedVersion, $"{member.Name} runs {runs}, and the cluster is of {cluster} already.");
+                    Obstacle.UnexpectedVersion,
+                    $"{member.Name} runs version {runs}, which is older than the cluster version {cluster}. " +
+                    "Set a newer version in the spec.");
             }
         }
 
@@ -57,10 +60,11 @@ public static class VersionRules
             return null;
         bool isLate = scene.Ready.All(member => member.Pod is { ReadySince: { } since } &&
             scene.Now - since >= scene.Wanted.Times.RollDeadline);
-        string answers = string.Join(", ", said.Select(each => $"{each.Member.Name} says {each.Cluster}"));
+        string answers = string.Join(", ", said.Select(each => $"{each.Member.Name} reports {each.Cluster}"));
         return isLate
             ? new ClusterAction.Blocked(
-                Obstacle.UnexpectedVersion, $"The members do not agree on the version of the cluster: {answers}.")
-            : scene.Wait($"all members to agree on the version of the cluster: {answers}");
+                Obstacle.UnexpectedVersion,
+                $"The members disagree on the cluster version: {answers}. Check their logs.")
+            : scene.Wait($"all members to agree on the cluster version ({answers})");
     }
 }

@@ -16,7 +16,7 @@ public static class VolumeRules
         MemberScene? ready = members.FirstOrDefault(member =>
             IsGrowing(scene, member.Volume!) && member.Volume!.AwaitsRestart && member.Pod is not null);
         if (ready is not null)
-            return RollRules.Restart(scene, ready, "Its file system grows when it is mounted anew.");
+            return RollRules.Restart(scene, ready, "Its volume must be remounted to expand the file system.");
         if (scene.Found.ResizeRefusal is not null)
             return null;
 
@@ -27,14 +27,17 @@ public static class VolumeRules
         if (mistaken is not null)
         {
             return new ClusterAction.GrowVolume(
-                mistaken.Name, mistaken.Volume!.Uid, wanted, "It has not grown yet, and less is wanted now.");
+                mistaken.Name,
+                mistaken.Volume!.Uid,
+                wanted,
+                "spec.storage.size was lowered before the volume had expanded.");
         }
 
         MemberScene? next = members.Any(member => IsGrowing(scene, member.Volume!))
             ? null
             : members.FirstOrDefault(member => member.Volume!.RequestedBytes < wanted);
         return next is not null && scene.Found.CanVolumesGrow
-            ? new ClusterAction.GrowVolume(next.Name, next.Volume!.Uid, wanted, "A larger volume is wanted.")
+            ? new ClusterAction.GrowVolume(next.Name, next.Volume!.Uid, wanted, "spec.storage.size was raised.")
             : null;
     }
 
@@ -46,12 +49,13 @@ public static class VolumeRules
         if (isRefused)
         {
             return new ClusterAction.Blocked(
-                Obstacle.NotAllowed, $"Volumes may not grow to spec.storage.size: {scene.Found.ResizeRefusal}");
+                Obstacle.NotAllowed,
+                $"The API server refused to expand the volumes to spec.storage.size: {scene.Found.ResizeRefusal}");
         }
 
         return scene.Ready.FirstOrDefault(member => member.HasVolume && IsGrowing(scene, member.Volume!)) is { } growing
             ? new ClusterAction.Wait(
-                $"{growing.Name}'s volume to grow {growing.Volume!.TroubleText}".TrimEnd(), Recheck)
+                $"the volume of {growing.Name} to expand: {growing.Volume!.TroubleText}".TrimEnd(':', ' '), Recheck)
             : null;
     }
 
@@ -70,20 +74,23 @@ public static class VolumeRules
         {
             return scene.Found.CanVolumesGrow
                 ? new ClusterAction.GrowVolume(
-                    member.Name, member.Volume.Uid, scene.Wanted.VolumeBytes, "A larger volume is wanted.")
+                    member.Name, member.Volume.Uid, scene.Wanted.VolumeBytes, "spec.storage.size was raised.")
                 : null;
         }
 
         return member.Volume.AwaitsRestart
             ? new ClusterAction.DeletePod(
-                member.Name, member.Pod!.Uid, member.Pod.Version, "Its file system grows when it is mounted anew.")
+                member.Name,
+                member.Pod!.Uid,
+                member.Pod.Version,
+                "Its volume must be remounted to expand the file system.")
             : null;
     }
 
     /// <summary>Why a larger volume that is wanted does not come, to be put behind a sentence.</summary>
     internal static string SuffixOf(Scene scene, MemberScene member) =>
         member.Volume?.RequestedBytes < scene.Wanted.VolumeBytes && !scene.Found.CanVolumesGrow
-            ? " The storage class does not let its volume grow."
+            ? " The storage class does not allow volume expansion."
             : "";
 
     /// <summary>Whether it has yet to become as large as it was asked to be, and as is wanted still.</summary>
