@@ -24,6 +24,8 @@ public sealed class ClusterMemory
 
     public int LeaderMoveFailures { get; set; }
 
+    public AdoptionProgress Adoption { get; } = new();
+
     /// <summary>When history could not be given up, and why.</summary>
     public (DateTimeOffset At, string Why)? CompactionFailure { get; set; }
 

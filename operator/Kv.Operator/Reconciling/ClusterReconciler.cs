@@ -74,6 +74,7 @@ public sealed class ClusterReconciler(
         ClusterRecord record = RecordTimers.Refresh(wanted, seen.Found);
         FoundCluster found = seen.Found with { Record = record };
         Step step = PlanStep(wanted, found, obstacle, isBlind: certificates is null);
+        step = step with { AdoptionDelay = memory.Adoption.Observe(new Scene(wanted, found), step) };
 
         if (!step.Action.IsPassive && !mayAct)
             return step.Action;
@@ -108,6 +109,7 @@ public sealed class ClusterReconciler(
             if (!step.Action.IsPassive)
             {
                 await _hands.DoAsync(layout, seen, memory, step.Action, stop);
+                memory.Adoption.Refusal = null;
                 ReconcileSpan.AddEvent(step.Action.GetType().Name, EventText.Of(step.Action));
                 ClusterRecord concluded = step.Action.Conclude(record, seen.Found.Now);
                 if (!ReferenceEquals(concluded, record))
@@ -118,6 +120,11 @@ public sealed class ClusterReconciler(
             if (step.Action is ClusterAction.GrowVolume)
                 memory.RefusedResize = null;
             return step.Action;
+        }
+        catch (MemberCallException refused)
+        {
+            memory.Adoption.Refusal = refused.Message;
+            throw;
         }
         catch (KubernetesException refused) when (IsRefusal(refused) && step.Action is ClusterAction.GrowVolume resize)
         {

@@ -78,7 +78,7 @@ public static class Conditions
         bool isMoving = !isDone && blocked is null && !scene.Wanted.IsPaused;
         writer.Set("Progressing", isMoving,
             isMoving || blocked is null ? ReasonOf(step.Rule) : blocked.Obstacle.ToString(), step.Message);
-        Degraded(writer, scene, blocked ?? step.Beside);
+        Degraded(writer, scene, blocked ?? step.Beside, step.AdoptionDelay);
         Updated(writer, scene);
         Storage(writer, scene);
         Adoption(writer, scene);
@@ -106,7 +106,7 @@ public static class Conditions
         writer.Set("Available", false, reason, step.Message);
     }
 
-    private static void Degraded(Writer writer, Scene scene, ClusterAction.Blocked? blocked)
+    private static void Degraded(Writer writer, Scene scene, ClusterAction.Blocked? blocked, string? adoptionDelay)
     {
         if (blocked is not null && blocked.Obstacle != Obstacle.InvalidSpec)
         {
@@ -120,6 +120,8 @@ public static class Conditions
             writer.Set("Degraded", true, $"Pod{troubled.Pod!.Trouble}", NotRunning(troubled.Pod));
         else if (silent is not null)
             writer.Set("Degraded", true, "MemberDown", $"{silent.Name} is unhealthy. Check its pod and its log.");
+        else if (adoptionDelay is not null)
+            writer.Set("Degraded", true, "AdoptionDelayed", adoptionDelay);
         else
             writer.Set("Degraded", false, "AllMembersServe", "");
     }

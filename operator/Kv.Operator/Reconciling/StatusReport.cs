@@ -140,5 +140,8 @@ public sealed record Step(WantedCluster Wanted, string Rule, ClusterAction Actio
     /// <summary>What is in the way of something else than this action; null if nothing is.</summary>
     public ClusterAction.Blocked? Beside { get; init; }
 
+    /// <summary>What an adoption has been waiting for too long; see <see cref="AdoptionProgress"/>.</summary>
+    public string? AdoptionDelay { get; init; }
+
     public string Message => EventText.Of(Action);
 }

@@ -63,6 +63,29 @@ public sealed class AdoptionTests
         await MustBlockAsync(harness, told);
     }
 
+    [Theory]
+    [InlineData(null, "demo-0 to catch up")]
+    [InlineData("etcdserver: unhealthy cluster", "etcdserver: unhealthy cluster")]
+    public async Task A_wait_of_a_minute_is_reported_with_its_cause(string? refusal, string cause)
+    {
+        using Harness harness = Adopting("http", tls: null, secretName: null);
+        harness.Members.LearnerRefusal = refusal;
+        harness.Members.Silent.Add("demo-0");
+        DateTimeOffset start = harness.Clock.GetUtcNow();
+        V1Condition? Degraded() => harness.Cluster!.Status?.Conditions?.Single(each => each.Type == "Degraded");
+
+        await harness.StepUntilAsync(() => Degraded()?.Status == "True");
+
+        Assert.InRange((harness.Clock.GetUtcNow() - start).TotalSeconds, 60, 70);
+        Assert.Equal("AdoptionDelayed", Degraded()!.Reason);
+        Assert.Contains(cause, Degraded()!.Message, StringComparison.Ordinal);
+
+        harness.Members.LearnerRefusal = null;
+        harness.Members.Silent.Clear();
+        await harness.SettleAsync();
+        Assert.Equal("False", Degraded()!.Status);
+    }
+
     private static Harness Adopting(string scheme, TlsSpec? tls, string? secretName)
     {
         var harness = new Harness(replicas: 3, tls);

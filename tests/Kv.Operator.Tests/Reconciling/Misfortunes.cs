@@ -131,6 +131,8 @@ internal static class Misfortunes
             AdoptingAsync(isFinal: true, harness => harness.Members.EtcdFault = "no route")),
         ("an etcd cluster of other certificates", () =>
             AdoptingAsync(isFinal: true, harness => harness.Members.EtcdFault = "certificate")),
+        ("an etcd cluster that takes no learner", () =>
+            AdoptingAsync(isFinal: true, harness => harness.Members.LearnerRefusal = "etcdserver: unhealthy cluster")),
         ("an etcd cluster of long ago", () =>
             AdoptingAsync(isFinal: true, harness => harness.Members.EtcdVersion = "3.3.27")),
         ("an etcd cluster that was made anew", () => AdoptingAsync(isFinal: true, harness =>

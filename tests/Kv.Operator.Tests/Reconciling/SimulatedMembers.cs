@@ -41,6 +41,9 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
     /// <summary>What is wrong with the endpoints of an etcd cluster; null if nothing is.</summary>
     public string? EtcdFault { get; set; }
 
+    /// <summary>The error that every request for a new learner gets; null if learners are accepted.</summary>
+    public string? LearnerRefusal { get; set; }
+
     public string EtcdVersion { get; set; } = "3.5.30";
 
     /// <summary>How the members of an etcd cluster speak with each other.</summary>
@@ -193,6 +196,8 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     public Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken stop) => Change("add", () =>
     {
+        if (LearnerRefusal is { } refusal)
+            throw new MemberCallException(refusal);
         if (_members.Exists(line => line.PeerUrl == peerUrl))
             throw new MemberCallException("etcdserver: Peer URLs already exists");
         Demand(!_members.Exists(line => line.IsLearner), "a second learner");

@@ -20,11 +20,11 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
 
     [Theory]
     [Seeds(1)]
-    public async Task A_cluster_of_real_etcds_changes_hands_under_load(int seed)
+    public async Task A_cluster_of_old_etcds_with_promoted_learners_changes_hands_under_load(int seed)
     {
         Assert.SkipWhen(ScenarioSite.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
         site.Operator.Start();
-        await using EtcdPods etcds = await EtcdPods.StartAsync(site, count: 3);
+        await using EtcdPods etcds = await EtcdPods.StartWithHistoryAsync(site);
         await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "heir", spec =>
         {
             spec.Replicas = 3;

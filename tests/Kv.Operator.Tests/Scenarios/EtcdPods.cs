@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Models;
@@ -47,6 +48,55 @@ internal sealed class EtcdPods : IAsyncDisposable
         if (trust is not null)
             await etcds.NameAddressesAsync(trust);
         return etcds;
+    }
+
+    /// <summary>Three members of an old etcd, two of which joined as learners. The log is compacted, so a new member
+    /// receives a page file that still calls them learners.</summary>
+    public static async Task<EtcdPods> StartWithHistoryAsync(ScenarioSite site)
+    {
+        const int MoreThanTheLogKeeps = 5500;
+        RealEtcd.MustBeThere(RealEtcd.OldVersion);
+        var etcds = new EtcdPods(site, site.NextName("old"), trust: null);
+        await site.Client.CreateAsync(etcds.Service());
+        string first = $"{etcds._name}-0";
+        string all = $"{first}={etcds.PeerUrlOf(first)}";
+        await site.Client.CreateAsync(etcds.Pod(first, all, RealEtcd.OldImage));
+        await etcds.UntilServingAsync(1);
+        using var http = new HttpClient { BaseAddress = etcds.Serving()[0].Address };
+        for (int number = 1; number < 3; number++)
+        {
+            string name = $"{etcds._name}-{number}";
+            JsonNode added = await PostAsync(
+                http, "cluster/member/add", $$"""{"isLearner":true,"peerURLs":["{{etcds.PeerUrlOf(name)}}"]}""");
+            all += $",{name}={etcds.PeerUrlOf(name)}";
+            await site.Client.CreateAsync(etcds.Pod(name, all, RealEtcd.OldImage, "existing"));
+            await PostAsync(http, "cluster/member/promote", $$"""{"ID":"{{added["member"]!["ID"]}}"}""");
+            await etcds.UntilServingAsync(number + 1);
+        }
+
+        await Parallel.ForAsync(
+            0,
+            MoreThanTheLogKeeps,
+            new ParallelOptions { MaxDegreeOfParallelism = 32 },
+            async (_, _) => await PostAsync(http, "kv/deleterange", """{"key":"AA=="}"""));
+        return etcds;
+    }
+
+    // etcd refuses a change of the membership until its members are connected and the learner has caught up.
+    private static async Task<JsonNode> PostAsync(HttpClient http, string method, string json)
+    {
+        long start = TimeProvider.System.GetTimestamp();
+        using var timer = new PeriodicTimer(Look);
+        while (true)
+        {
+            using var body = new StringContent(json);
+            using HttpResponseMessage response = await http.PostAsync(new Uri($"/v3/{method}", UriKind.Relative), body);
+            string answer = await response.Content.ReadAsStringAsync();
+            if (response.IsSuccessStatusCode)
+                return JsonNode.Parse(answer)!;
+            Assert.True(TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.Patience, $"{method}: {answer}");
+            await timer.WaitForNextTickAsync();
+        }
     }
 
     /// <summary>Those that serve clients.</summary>
@@ -139,7 +189,7 @@ internal sealed class EtcdPods : IAsyncDisposable
         },
     };
 
-    private V1Pod Pod(string name, string all) => new()
+    private V1Pod Pod(string name, string all, string image = RealEtcd.Image, string state = "new") => new()
     {
         Metadata = new V1ObjectMeta
         {
@@ -158,7 +208,7 @@ internal sealed class EtcdPods : IAsyncDisposable
                 new V1Container
                 {
                     Name = "etcd",
-                    Image = RealEtcd.Image,
+                    Image = image,
                     Args =
                     [
                         $"--name={name}",
@@ -169,7 +219,7 @@ internal sealed class EtcdPods : IAsyncDisposable
                         $"--listen-peer-urls={Scheme}://$(POD_IP):2380",
                         $"--initial-advertise-peer-urls={PeerUrlOf(name)}",
                         $"--initial-cluster={all}",
-                        "--initial-cluster-state=new",
+                        $"--initial-cluster-state={state}",
                         "--snapshot-count=200", // whoever joins is sent a snapshot
                         .. Tls(),
                     ],

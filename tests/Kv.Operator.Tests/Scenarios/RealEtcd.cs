@@ -10,18 +10,22 @@ internal static class RealEtcd
     /// <summary>What pods call its image.</summary>
     public const string Image = "etcd";
 
-    public static string Program
+    /// <summary>A version whose page file keeps promoted members as learners.</summary>
+    public const string OldVersion = "3.5.16";
+
+    public const string OldImage = "old-etcd";
+
+    public static string Program => ProgramOf(Version);
+
+    public static string ProgramOf(string version)
     {
-        get
-        {
-            string cache = Environment.GetEnvironmentVariable("KV_CACHE")
-                ?? Path.GetFullPath(Path.Combine(SourceFolder(), "../../../.cache"));
-            return Path.Combine(cache, $"etcd-{Version}/usr/bin/etcd");
-        }
+        string cache = Environment.GetEnvironmentVariable("KV_CACHE")
+            ?? Path.GetFullPath(Path.Combine(SourceFolder(), "../../../.cache"));
+        return Path.Combine(cache, $"etcd-{version}/usr/bin/etcd");
     }
 
-    public static void MustBeThere() => Assert.True(
-        File.Exists(Program), $"{Program} is missing: run tests/tools/get-etcd.sh {Version}.");
+    public static void MustBeThere(string version = Version) => Assert.True(
+        File.Exists(ProgramOf(version)), $"{ProgramOf(version)} is missing: run tests/tools/get-etcd.sh {version}.");
 
     private static string SourceFolder([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;
 }

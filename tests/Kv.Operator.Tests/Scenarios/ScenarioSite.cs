@@ -168,7 +168,8 @@ public sealed class ScenarioSite : IAsyncLifetime
             {
                 Directory = _folder["sandbox"],
                 Images = OtherBuilds.AddTo(new ImageTable(), _folder["builds"])
-                    .Add("kv-node", StoreNode.Program).Add(RealEtcd.Image, RealEtcd.Program),
+                    .Add("kv-node", StoreNode.Program).Add(RealEtcd.Image, RealEtcd.Program)
+                    .Add(RealEtcd.OldImage, RealEtcd.ProgramOf(RealEtcd.OldVersion)),
                 BackoffFirst = TimeSpan.FromMilliseconds(200),
                 KubernetesPrograms = Kv.Sandbox.ControlPlane.KubernetesPrograms.Folder,
                 Log = _log.Enqueue,
