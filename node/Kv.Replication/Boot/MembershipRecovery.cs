@@ -52,6 +52,7 @@ public static class MembershipRecovery
         conf = Replay(replay, entries, applied, conf);
         MemberList members = replay.Members with
         {
+            Removed = StillRemoved(replay.Members, stored, entries.Where(entry => entry.Index > applied)),
             Version = stored.Version.Length > 0 ? stored.Version : start.Version,
             Downgrade = stored.Downgrade,
         };
@@ -87,6 +88,21 @@ public static class MembershipRecovery
         {
             return null;
         }
+    }
+
+    // etcd's own repair marks the members of a former cluster as removed in the page file alone; those marks stay. A
+    // mark is wrong for a current member, and premature if its entry is yet to be applied (etcd 3.4 writes it early).
+    private static HashSet<ulong> StillRemoved(MemberList replayed, MemberList stored, IEnumerable<Entry> unapplied)
+    {
+        HashSet<ulong> removed = [.. stored.Removed.Where(id => replayed.Find(id) is null)];
+        foreach (Entry entry in unapplied)
+        {
+            if (entry.Type != EntryType.Normal && ConfChangeCodec.TryDecode(entry.Data, out ConfChange? change))
+                removed.Remove(change.Node.Value);
+        }
+
+        removed.UnionWith(replayed.Removed);
+        return removed;
     }
 
     private static MemberList Fit(V2Document document, ConfState conf, MemberList stored) => Fit(

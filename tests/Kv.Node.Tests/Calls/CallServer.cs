@@ -18,6 +18,7 @@ using Kv.Server.Upkeep;
 using Kv.Store;
 using Kv.Store.Leases;
 using Kv.Testing;
+using Kv.Testing.Members;
 using Kind = Authpb.Permission.Types.Type;
 using LeaseService = Etcdserverpb.Lease;
 using Metadata = Grpc.Core.Metadata;

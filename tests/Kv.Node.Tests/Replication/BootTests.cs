@@ -4,6 +4,7 @@ using Kv.Storage;
 using Kv.Storage.Log;
 using Kv.Store;
 using Kv.Testing;
+using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Replication;
 

@@ -9,6 +9,7 @@ using Kv.Storage.Pages;
 using Kv.Storage.Snap;
 using Kv.Store;
 using Kv.Store.Watching;
+using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Replication;
 

@@ -3,6 +3,7 @@ using Kv.Replication;
 using Kv.Storage.Log;
 using Kv.Store;
 using Kv.Testing;
+using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Replication;
 
