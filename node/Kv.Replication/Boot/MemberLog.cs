@@ -151,13 +151,14 @@ public static class MemberLog
     {
         IReadOnlyList<string> repairs = new MemberBook(backend).Repair(membership.Members);
         using StoreSnapshot store = backend.BeginSnapshot();
-        if (ConfStates.Stored(store) is not { } stored || stored.Equals(membership.Conf))
+        ConfState? stored = ConfStates.Stored(store);
+        if ((stored ?? ConfState.Empty).Equals(membership.Conf))
             return repairs;
         if (membership.Conf.Voters.Count == 0)
             backend.Delete(StoreBucket.Meta, ConfStates.Key);
         else
             backend.Put(StoreBucket.Meta, ConfStates.Key, ConfStates.ToJson(membership.Conf));
-        return [.. repairs, "the stored ConfState named other voters or learners"];
+        return stored is null ? repairs : [.. repairs, "the stored ConfState named other voters or learners"];
     }
 
     private static RestoredState Restore(LogContents contents, Entry[] entries, ConfState conf, ulong applied)
