@@ -8,23 +8,25 @@ namespace Kv.Operator.Api;
 /// first member and never again.</summary>
 [ValidationRule(
     "has(self.fromSnapshot) != has(self.fromEtcd)",
-    "give exactly one source in spec.bootstrap: fromSnapshot or fromEtcd")]
+    "set exactly one source in spec.bootstrap: fromSnapshot or fromEtcd")]
 [ValidationRule(
     "has(self.fromSnapshot) == has(oldSelf.fromSnapshot) && " +
     "(!has(self.fromSnapshot) || self.fromSnapshot == oldSelf.fromSnapshot)",
-    "spec.bootstrap.fromSnapshot cannot be changed: a cluster begins once")]
+    "spec.bootstrap.fromSnapshot cannot be changed: it is used only when the cluster is created")]
 public sealed class BootstrapSpec : ApiModel
 {
-    [Description("A snapshot that the cluster begins with.")]
+    [Description("Restores the new cluster from a snapshot. Cannot be changed later.")]
     public SnapshotSource? FromSnapshot { get; set; }
 
-    [Description("A running etcd cluster that is taken over: our members join it, and in the end its own leave.")]
+    [Description(
+        "Adopts a running etcd cluster. The new members join it, and its original members are removed after you set " +
+        "finalize to true.")]
     public EtcdSource? FromEtcd { get; set; }
 }
 
 [ValidationRule(
     "has(self.name) != has(self.location)",
-    "give exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location")]
+    "set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location")]
 public sealed class SnapshotSource : ApiModel
 {
     /// <summary>More than any cluster writes between two snapshots.</summary>
@@ -32,47 +34,50 @@ public sealed class SnapshotSource : ApiModel
 
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("A KvSnapshot in the same namespace.")]
+    [Description("Name of the KvSnapshot to restore, in the cluster's namespace. Set either name or location.")]
     public string? Name { get; set; }
 
-    [Description("Where a snapshot file is that no KvSnapshot tells of, such as one saved with etcdctl.")]
+    [Description(
+        "Location of a snapshot file that has no KvSnapshot object, such as one saved with etcdctl. Set either name " +
+        "or location.")]
     public SnapshotLocation? Location { get; set; }
 
     [Default]
     [RangeMinimum(0)]
     [RangeMaximum(1_000_000_000_000)]
     [Description(
-        "By how much the revision is raised, so that clients which saw more than the snapshot holds do not travel " +
-        "back in time: all before counts as compacted. 0 leaves it as it is.")]
+        "Amount added to the snapshot's revision, so that clients never see the revision go backwards after the " +
+        "restore. All earlier revisions are marked as compacted. 0 keeps the snapshot's revision.")]
     public long BumpRevision { get; set; } = DefaultBump;
 }
 
 [ValidationRule(
     "has(self.persistentVolumeClaim) != has(self.s3)",
-    "give exactly one of location.persistentVolumeClaim and location.s3")]
+    "set exactly one of location.persistentVolumeClaim and location.s3")]
 public sealed class SnapshotLocation : ApiModel
 {
-    [Description("A file in a volume of the same namespace; it is only read.")]
+    [Description(
+        "Reads the snapshot from a PersistentVolumeClaim in the cluster's namespace. The file is not modified.")]
     public ClaimLocation? PersistentVolumeClaim { get; set; }
 
-    [Description("An object in a store that speaks the protocol of S3.")]
+    [Description("Reads the snapshot from S3 or an S3-compatible object store.")]
     public S3Location? S3 { get; set; }
 }
 
 [ValidationRule(
     "!self.path.matches('(^/|(^|/)[.][.](/|$))')",
-    "path is that of a file below the root of the volume: without / at its head or ..")]
+    "location.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'")]
 public sealed class ClaimLocation : ApiModel
 {
     [Required]
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("The claim, in the namespace of the cluster.")]
+    [Description("Name of the PersistentVolumeClaim, in the cluster's namespace.")]
     public string ClaimName { get; set; } = "";
 
     [Required]
     [Length(1, 512)]
-    [Description("The snapshot file in the volume.")]
+    [Description("Path of the snapshot file, relative to the root of the volume.")]
     public string Path { get; set; } = "";
 }
 
@@ -80,6 +85,6 @@ public sealed class S3Location : S3Store
 {
     [Required]
     [Length(1, 1024)]
-    [Description("Key of the snapshot in the bucket.")]
+    [Description("Object key of the snapshot in the bucket.")]
     public string Key { get; set; } = "";
 }

@@ -8,13 +8,13 @@ namespace Kv.Operator.Api;
 /// OpenTelemetry: any other setting of a node has a field of its own, which the operator knows of.</summary>
 [ValidationRule(
     "has(self.value) != has(self.valueFrom)",
-    "give exactly one of value and valueFrom for each variable of spec.env")]
+    "set exactly one of value and valueFrom for each variable in spec.env")]
 [ValidationRule(
     "!has(self.value) || !self.name.endsWith('_PROTOCOL') || self.value in ['', 'grpc', 'http/protobuf']",
-    "spec.env: OTLP is carried by grpc or http/protobuf")]
+    "spec.env: the OTLP protocol must be grpc or http/protobuf")]
 [ValidationRule(
     "!has(self.value) || !self.name.endsWith('_ENDPOINT') || self.value.matches('^(https?://.+)?$')",
-    "spec.env: an endpoint is a URL of http or https, as http://collector.observability:4317")]
+    "spec.env: an endpoint must be an http or https URL, such as http://collector.observability:4317")]
 public sealed class EnvVariable : ApiModel
 {
     /// <summary>What all of them begin with.</summary>
@@ -23,21 +23,23 @@ public sealed class EnvVariable : ApiModel
     [Required]
     [Pattern($"^{Prefix}[A-Z0-9_]+$")]
     [Length(6, 128)]
-    [Description("Name of the variable, as OTEL_EXPORTER_OTLP_ENDPOINT.")]
+    [Description("Name of the variable, such as OTEL_EXPORTER_OTLP_ENDPOINT. Must start with OTEL_.")]
     public string Name { get; set; } = "";
 
     [Length(0, 4096)]
-    [Description("Its value. $(NODE_NAME), $(HOST_IP) and $(POD_IP) stand for where the member runs.")]
+    [Description(
+        "Value of the variable. $(NODE_NAME), $(HOST_IP) and $(POD_IP) expand to the member's node name, node IP and " +
+        "pod IP.")]
     public string? Value { get; set; }
 
-    [Description("Where its value comes from, for what must not be told.")]
+    [Description("Reads the value from a Secret. Use this instead of value for credentials.")]
     public EnvSource? ValueFrom { get; set; }
 }
 
 public sealed class EnvSource : ApiModel
 {
     [Required]
-    [Description("A key of a Secret.")]
+    [Description("The Secret and key that hold the value.")]
     public SecretKeyReference SecretKeyRef { get; set; } = new();
 }
 
@@ -46,12 +48,13 @@ public sealed class SecretKeyReference : ApiModel
     [Required]
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("The Secret, in the namespace of the cluster. Members that run do not see when it changes.")]
+    [Description(
+        "Name of the Secret, in the cluster's namespace. Members see changes to the Secret only after a restart.")]
     public string Name { get; set; } = "";
 
     [Required]
     [Pattern("^[-._a-zA-Z0-9]+$")]
     [Length(1, 253)]
-    [Description("The key in it.")]
+    [Description("Key in the Secret that holds the value.")]
     public string Key { get; set; } = "";
 }

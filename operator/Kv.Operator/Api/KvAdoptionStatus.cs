@@ -6,32 +6,38 @@ namespace Kv.Operator.Api;
 
 public sealed class KvAdoptionStatus : ApiModel
 {
-    [Description("Joining, AwaitingFinalize, Finalizing or Adopted.")]
+    [Description("Phase of the adoption: Joining, AwaitingFinalize, Finalizing or Adopted.")]
     public string? Phase { get; set; }
 
     [ItemsMaximum(32)]
     [XListMapKeys("id")]
-    [Description("Members that are not ours.")]
+    [Description("Members that the operator does not manage, such as the original etcd members.")]
     public IList<KvForeignMemberStatus>? ForeignMembers { get; set; }
 
-    [Description("When nothing was left in the cluster that is not ours; its endpoints are not asked since.")]
+    [Description(
+        "Time when the adoption finished, with no original member left. After that, the operator no longer contacts " +
+        "spec.bootstrap.fromEtcd.endpoints.")]
     public DateTime? AdoptedAt { get; set; }
 }
 
 /// <summary>A member that was there before ours.</summary>
 public sealed class KvForeignMemberStatus : ApiModel
 {
-    [Description("Id, in hexadecimal.")]
+    [Description("Member ID, in hexadecimal.")]
     public string Id { get; set; } = "";
 
+    [Description("Name of the member in etcd's member list.")]
     public string? Name { get; set; }
 
+    [Description("Peer URL of the member.")]
     public string? PeerUrl { get; set; }
 
-    [Description("Leader, Voter or Learner.")]
+    [Description("Raft role of the member: Leader, Voter or Learner.")]
     public string? Role { get; set; }
 
+    [Description("True if the member passes the operator's health check.")]
     public bool? Healthy { get; set; }
 
+    [Description("Version of etcd that the member reports.")]
     public string? Version { get; set; }
 }

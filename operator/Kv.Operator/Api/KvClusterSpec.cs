@@ -7,7 +7,7 @@ namespace Kv.Operator.Api;
 
 [ValidationRule(
     "!(has(self.image) && has(self.version))",
-    "give either spec.image or spec.version: an image names its own version")]
+    "spec.image and spec.version cannot both be set: the image already determines the version")]
 [ValidationRule(
     "has(self.tls) == has(oldSelf.tls)",
     "spec.tls cannot be added to or removed from an existing cluster")]
@@ -19,76 +19,86 @@ public sealed class KvClusterSpec : ApiModel
     [Default]
     [RangeMinimum(1)]
     [RangeMaximum(9)]
-    [Description("Voting members. Odd numbers are best: four members survive no more failures than three.")]
+    [Description("Number of voting members. Use an odd number: four members tolerate no more failures than three.")]
     public int Replicas { get; set; } = 3;
 
     [Pattern(@"^[0-9]+\.[0-9]+\.[0-9]+([-+][0-9A-Za-z.-]+)?$")]
     [Length(1, 64)]
-    [Description("Version of the node; the image is the operator's own for it. Empty for the operator's own version.")]
+    [Description(
+        "Version of kv-node to run, used as the tag of the image repository configured in the operator. If unset, a " +
+        "new cluster gets the operator's default version and an existing cluster keeps its version.")]
     public string? Version { get; set; }
 
     [Pattern(Patterns.NoSpace)]
     [Length(1, 512)]
-    [Description("Image of the node, in full, instead of a version.")]
+    [Description("Full reference of the kv-node image. Cannot be combined with version.")]
     public string? Image { get; set; }
 
     [Default]
-    [Description("When the image is fetched.")]
+    [Description("Pull policy for the kv-node image.")]
     public ImagePullPolicy ImagePullPolicy { get; set; } = ImagePullPolicy.IfNotPresent;
 
     [ItemsMaximum(8)]
-    [Description("Secrets to fetch the image with.")]
+    [Description("Secrets used to pull the kv-node image.")]
     public IList<V1LocalObjectReference>? ImagePullSecrets { get; set; }
 
     [Default]
-    [Description("Volumes of the members.")]
+    [Description("Persistent storage. Each member gets its own PersistentVolumeClaim.")]
     public StorageSpec Storage { get; set; } = new();
 
-    [Description("What the cluster begins with, if not with nothing.")]
+    [Description(
+        "Source of the cluster's initial data: a snapshot or a running etcd cluster. If unset, the cluster starts " +
+        "empty. Cannot be added or removed later.")]
     public BootstrapSpec? Bootstrap { get; set; }
 
-    [Description("Settings of the nodes. Changing one restarts the members, one at a time.")]
+    [Description("Tuning options for kv-node. Changing an option restarts the members one at a time.")]
     public NodeOptions? Options { get; set; }
 
     [ItemsMaximum(32)]
     [XListMapKeys("name")]
-    [Description("Variables of OpenTelemetry, which make nodes export metrics and traces; a change restarts members.")]
+    [Description(
+        "OpenTelemetry environment variables that make the members export metrics and traces. Changing them restarts " +
+        "the members one at a time.")]
     public IList<EnvVariable>? Env { get; set; }
 
-    [Description("When history is given up.")]
+    [Description(
+        "Automatic compaction of key history. Set either keepMinutes or keepRevisions. If unset, history is kept " +
+        "until a client compacts it or the database reaches its quota.")]
     public CompactionSpec? Compaction { get; set; }
 
-    [Description("When stores are shortened.")]
+    [Description("Automatic defragmentation, which shrinks the members' database files. Enabled by default.")]
     public DefragmentationSpec? Defragmentation { get; set; }
 
-    [Description("Encryption and certificates.")]
+    [Description(
+        "TLS for client and peer connections. If unset, traffic is not encrypted. TLS cannot be turned on or off for " +
+        "an existing cluster.")]
     public TlsSpec? Tls { get; set; }
 
-    [Description("CPU and memory of a node.")]
+    [Description("CPU and memory requests and limits of each member.")]
     public V1ResourceRequirements? Resources { get; set; }
 
-    [Description("Where members run.")]
+    [Description("Controls which nodes and zones the member pods run in.")]
     public SchedulingSpec? Scheduling { get; set; }
 
-    [Description("Labels and annotations that pods get besides their own.")]
+    [Description("Extra labels and annotations for the member pods.")]
     public PodMetadataSpec? PodMetadata { get; set; }
 
-    [Description("The Service for clients.")]
+    [Description("Settings of the Service that clients connect to. The Service has the same name as the cluster.")]
     public ClientServiceSpec? ClientService { get; set; }
 
-    [Description("Who may connect to the members.")]
+    [Description("Settings of the NetworkPolicy that restricts connections to the members.")]
     public NetworkPolicySpec? NetworkPolicy { get; set; }
 
-    [Description("How many members may be moved away at once by whoever drains nodes.")]
+    [Description("Settings of the PodDisruptionBudget that limits how many members a node drain can evict at once.")]
     public DisruptionSpec? Disruption { get; set; }
 
-    [Description("Snapshots by a schedule.")]
+    [Description("Takes snapshots on a schedule. Each run creates a KvSnapshot.")]
     public SnapshotScheduleSpec? Snapshots { get; set; }
 
-    [Description("What comes before members get another version.")]
+    [Description("Settings of the snapshot that the operator takes before it changes the members' version.")]
     public UpgradeSpec? Upgrade { get; set; }
 
-    [Description("While true, nothing is changed but the status.")]
+    [Description("If true, the operator stops changing and repairing the cluster and only updates its status.")]
     public bool? Paused { get; set; }
 }
 

@@ -7,196 +7,224 @@ namespace Kv.Operator.Api;
 
 public sealed class KvClusterStatus : ApiModel
 {
-    [Description("Generation of the spec that the rest was found for.")]
+    [Description("The metadata.generation that this status is based on.")]
     public long? ObservedGeneration { get; set; }
 
-    [Description("One word for the state; conditions say more.")]
+    [Description("One-word summary of the cluster's state, such as Running. See conditions for details.")]
     public string? Phase { get; set; }
 
-    [Description("What is being done or waited for.")]
+    [Description("What the operator is doing or waiting for.")]
     public string? Message { get; set; }
 
-    [Description("Members that are here to stay or on their way.")]
+    [Description("Number of members, including those that are joining and excluding those that are being removed.")]
     public int? Replicas { get; set; }
 
-    [Description("Voters that serve.")]
+    [Description("Number of voting members that are healthy and ready.")]
     public int? ReadyReplicas { get; set; }
 
-    [Description("Selects the pods; for autoscalers.")]
+    [Description("Label selector for the member pods. Autoscalers read it through the scale subresource.")]
     public string? Selector { get; set; }
 
-    [Description("Id of the cluster, in hexadecimal, once it has formed. Changed by a recovery from a snapshot alone.")]
+    [Description(
+        "Cluster ID, in hexadecimal. It is set when the cluster forms, and changes only if the cluster is recovered " +
+        "from a snapshot.")]
     public string? ClusterId { get; set; }
 
-    [Description("Version that all members run; of the oldest while they differ.")]
+    [Description("Version that the members run. If they run different versions, this is the lowest one.")]
     public string? Version { get; set; }
 
-    [Description("Version that the data of the members is of, if they say so.")]
+    [Description("Lowest storage version that the members report. Empty if no member has reported one.")]
     public string? DataVersion { get; set; }
 
-    [Description("The versions between which members are being taken.")]
+    [Description("The version change in progress, if any.")]
     public KvUpgradeStatus? Upgrade { get; set; }
 
-    [Description("The snapshot before the upgrade under way.")]
+    [Description("The pre-upgrade snapshot for the upgrade in progress.")]
     public KvUpgradeSnapshotStatus? UpgradeSnapshot { get; set; }
 
-    [Description("Image of the members; kept when the spec names none, so that a newer operator restarts nobody.")]
+    [Description(
+        "Image that the members run. If the spec sets neither image nor version, the operator keeps using this " +
+        "image, so a new default version does not restart the members.")]
     public string? Image { get; set; }
 
-    [Description("Quota in bytes where the spec names none: it grows when all volumes have.")]
+    [Description(
+        "Storage quota in bytes that applies if spec.storage.quota is unset. It increases only after all volumes " +
+        "have been expanded.")]
     public long? DefaultQuota { get; set; }
 
-    [Description("How far the etcd cluster of spec.bootstrap.fromEtcd is taken over.")]
+    [Description("Progress of adopting the etcd cluster given in spec.bootstrap.fromEtcd.")]
     public KvAdoptionStatus? Adoption { get; set; }
 
-    [Description("Name of the leader.")]
+    [Description("Name of the member that is currently the leader.")]
     public string? Leader { get; set; }
 
-    [Description("Number of the next member; never goes back.")]
+    [Description("Number that the next new member gets in its name. Numbers are never reused.")]
     public int? NextMember { get; set; }
 
     [ItemsMaximum(32)]
     [XListMapKeys("name")]
+    [Description("State of each member that the operator manages.")]
     public IList<KvMemberStatus>? Members { get; set; }
 
-    [Description("What is under way.")]
+    [Description("The operation in progress, if any.")]
     public KvOperationStatus? Operation { get; set; }
 
-    [Description("Template of the roll under way, and the members when one of them was last restarted for it.")]
+    [Description(
+        "Pod template hash and member list, recorded at each restart of a rolling update. The operator uses them to " +
+        "detect unexpected membership changes.")]
     public string? MembersBeforeRoll { get; set; }
 
-    [Description("When history was last given up because a store was full.")]
+    [Description("Time when the operator last compacted the key history because a database was full.")]
     public DateTime? CompactedAt { get; set; }
 
-    [Description("Since when too few voters serve.")]
+    [Description("Time when the cluster lost quorum. Unset while it has quorum.")]
     public DateTime? QuorumLostSince { get; set; }
 
-    [Description("The recovery under way.")]
+    [Description("The recovery from quorum loss that is in progress, if any.")]
     public KvRecoveryStatus? Recovery { get; set; }
 
-    [Description("The recovery that was last finished.")]
+    [Description("The most recent finished recovery from quorum loss.")]
     public KvPastRecoveryStatus? LastRecovery { get; set; }
 
-    [Description("When the certificates end that end first.")]
+    [Description("Earliest expiry time of the cluster's certificates.")]
     public DateTime? CertificatesExpireAt { get; set; }
 
-    [Description("What has come of the schedule of snapshots.")]
+    [Description("State of the snapshot schedule in spec.snapshots.")]
     public KvScheduleStatus? Snapshots { get; set; }
 
     [ItemsMaximum(32)]
     [XListMapKeys("type")]
+    [Description("Conditions of the cluster, such as Available, Ready, Progressing and Degraded.")]
     public IList<V1Condition>? Conditions { get; set; }
 }
 
 /// <summary>What is written down and what is found of one member: one line.</summary>
 public sealed class KvMemberStatus : ApiModel
 {
+    [Description("Name of the member and of its pod.")]
     public string Name { get; set; } = "";
 
-    [Description("Joining, Ready, Leaving or Replacing.")]
+    [Description("Lifecycle phase of the member: Joining, Ready, Leaving or Replacing.")]
     public string? Phase { get; set; }
 
-    [Description("Since when it is in its phase.")]
+    [Description("Time when the member entered its current phase.")]
     public DateTime? Since { get; set; }
 
-    [Description("Why it is in its phase.")]
+    [Description("Why the member entered its current phase.")]
     public string? Reason { get; set; }
 
-    [Description("Id, in hexadecimal.")]
+    [Description("Member ID, in hexadecimal.")]
     public string? Id { get; set; }
 
-    [Description("Leader, Voter, Learner or None.")]
+    [Description("Raft role of the member: Leader, Voter, Learner or None.")]
     public string? Role { get; set; }
 
+    [Description("True if the member is a voter and passes the operator's health check.")]
     public bool? Healthy { get; set; }
 
+    [Description("Version that the member last reported.")]
     public string? Version { get; set; }
 
-    [Description("Size of the store in bytes, roughly: it is written when it has changed by more than a tenth.")]
+    [Description("Approximate size of the database file, in bytes. Updated when it changes by more than 10%.")]
     public long? DbSize { get; set; }
 
-    [Description("Bytes of the store in use, as roughly.")]
+    [Description("Approximate number of bytes in use in the database file. Updated when it changes by more than 10%.")]
     public long? DbSizeInUse { get; set; }
 
     [ItemsMaximum(4)]
-    [Description("Alarms raised for it, NoSpace or Corrupt, as far as a member that serves tells of them.")]
+    [Description("Active alarms for this member (NoSpace or Corrupt), as reported by a healthy member.")]
     public IList<string>? Alarms { get; set; }
 
+    [Description("Kubernetes node that the member's pod runs on.")]
     public string? Node { get; set; }
 
+    [Description("Zone that the member's pod runs in, if known.")]
     public string? Zone { get; set; }
 
+    [Description("True if the cluster was bootstrapped from this member.")]
     public bool? Seed { get; set; }
 
-    [Description("Since when it does not serve.")]
+    [Description("Time when the member stopped serving requests. Unset while it is healthy.")]
     public DateTime? SilentSince { get; set; }
 
-    [Description("Restarts by the operator since it last served.")]
+    [Description("Number of times the operator has restarted the member since it was last healthy.")]
     public int? Restarts { get; set; }
 
+    [Description("Time when the operator last restarted the member.")]
     public DateTime? RestartedAt { get; set; }
 
-    [Description("Template for whose sake it was last restarted while it was well.")]
+    [Description("Hash of the pod template that a rolling update last applied to this member while it was healthy.")]
     public string? RolledTo { get; set; }
 
+    [Description("Time when the operator last defragmented the member.")]
     public DateTime? DefragmentedAt { get; set; }
 }
 
 public sealed class KvUpgradeStatus : ApiModel
 {
-    [Description("Version of the oldest member.")]
+    [Description("Lowest version that a member currently runs.")]
     public string? From { get; set; }
 
+    [Description("Target version.")]
     public string? To { get; set; }
 }
 
 public sealed class KvOperationStatus : ApiModel
 {
-    [Description("Rule of the plan that asked for it.")]
+    [Description("Type of the operation, such as Scaling, Rolling or Repairing.")]
     public string? Type { get; set; }
 
+    [Description("Not currently set by the operator.")]
     public string? Member { get; set; }
 
+    [Description("Why the operation was started.")]
     public string? Reason { get; set; }
 
+    [Description("Time when the operation started.")]
     public DateTime? StartedAt { get; set; }
 }
 
 /// <summary>What is written down of a recovery before each of its steps.</summary>
 public sealed class KvRecoveryStatus : ApiModel
 {
-    [Description("What was asked for, as it was written.")]
+    [Description("Value of the kvoperator.io/recover annotation that requested the recovery.")]
     public string? Request { get; set; }
 
-    [Description("How many there have been, this one included.")]
+    [Description("Sequence number of the recovery. The cluster's first recovery is 1.")]
     public int? Number { get; set; }
 
-    [Description("Fencing, Forcing, Restarting, Clearing, Seeding or Ending.")]
+    [Description("Current step of the recovery: Fencing, Forcing, Restarting, Clearing, Seeding or Ending.")]
     public string? Step { get; set; }
 
-    [Description("The member that goes on.")]
+    [Description("Name of the surviving member that the cluster is rebuilt from.")]
     public string? Survivor { get; set; }
 
-    [Description("The snapshot that the cluster begins again with.")]
+    [Description("Name of the KvSnapshot that the cluster is rebuilt from.")]
     public string? Snapshot { get; set; }
 
-    [Description("Members with lower numbers are of the time before.")]
+    [Description(
+        "Number of the first member created after the recovery started. Members with lower numbers existed before " +
+        "it.")]
     public int? FirstMember { get; set; }
 
+    [Description("Time when the recovery started.")]
     public DateTime? StartedAt { get; set; }
 }
 
 public sealed class KvPastRecoveryStatus : ApiModel
 {
-    [Description("What was asked for, as it was written.")]
+    [Description("Value of the kvoperator.io/recover annotation that requested the recovery.")]
     public string? Request { get; set; }
 
+    [Description("Sequence number of the recovery. The cluster's first recovery is 1.")]
     public int? Number { get; set; }
 
-    [Description("What came of it.")]
+    [Description("Result of the recovery.")]
     public string? Outcome { get; set; }
 
+    [Description("Time when the recovery started.")]
     public DateTime? StartedAt { get; set; }
 
+    [Description("Time when the recovery ended.")]
     public DateTime? EndedAt { get; set; }
 }

@@ -13,39 +13,43 @@ public sealed class NodeOptions : ApiModel
     [Default]
     [RangeMinimum(10)]
     [RangeMaximum(10000)]
-    [Description("Milliseconds between heartbeats of the leader.")]
+    [Description("Interval between the leader's heartbeats, in milliseconds (--heartbeat-interval).")]
     public int HeartbeatIntervalMilliseconds { get; set; } = 100;
 
     [Default]
     [RangeMinimum(50)]
     [RangeMaximum(50000)]
-    [Description("Milliseconds without a heartbeat until another leader is elected.")]
+    [Description(
+        "How long a follower waits for a heartbeat before it starts an election, in milliseconds " +
+        "(--election-timeout). Must be at least 5 times the heartbeat interval.")]
     public int ElectionTimeoutMilliseconds { get; set; } = 1000;
 
     [RangeMinimum(100)]
     [RangeMaximum(10000000)]
-    [Description("Applied entries after which the log is shortened.")]
+    [Description(
+        "Number of applied entries after which a member takes a Raft snapshot and truncates its log " +
+        "(--snapshot-count).")]
     public int? SnapshotCount { get; set; }
 
     [RangeMinimum(1)]
     [RangeMaximum(100000)]
-    [Description("Most operations in one transaction.")]
+    [Description("Maximum number of operations in a transaction (--max-txn-ops).")]
     public int? MaxTxnOps { get; set; }
 
     [RangeMinimum(1024)]
     [RangeMaximum(104857600)]
-    [Description("Largest request, in bytes.")]
+    [Description("Maximum size of a client request, in bytes (--max-request-bytes).")]
     public int? MaxRequestBytes { get; set; }
 
     [RangeMinimum(1)]
     [RangeMaximum(2147483647)]
-    [Description("Most calls at a time on one connection of a client.")]
+    [Description("Maximum number of concurrent streams per client connection (--max-concurrent-streams).")]
     public int? MaxConcurrentStreams { get; set; }
 
-    [Description("Log entries of this level and above.")]
+    [Description("Minimum severity of the messages that members log (--log-level).")]
     public LogLevelOption? LogLevel { get; set; }
 
-    [Description("Whether every call is timed.")]
+    [Description("If true, members also export latency histograms for all gRPC calls (--metrics=extensive).")]
     public bool? ExtensiveMetrics { get; set; }
 }
 

@@ -7,22 +7,22 @@ namespace Kv.Operator.Api;
 public sealed class PodMetadataSpec : ApiModel
 {
     [ItemsMaximum(32)]
-    [Description("Labels of pods, besides the operator's.")]
+    [Description("Labels to add to the member pods, in addition to those the operator sets.")]
     public IDictionary<string, string>? Labels { get; set; }
 
     [ItemsMaximum(32)]
-    [Description("Annotations of pods, besides the operator's.")]
+    [Description("Annotations to add to the member pods, in addition to those the operator sets.")]
     public IDictionary<string, string>? Annotations { get; set; }
 }
 
 public sealed class ClientServiceSpec : ApiModel
 {
     [Default]
-    [Description("Type of the Service.")]
+    [Description("Type of the client Service.")]
     public ServiceKind Type { get; set; } = ServiceKind.ClusterIP;
 
     [ItemsMaximum(32)]
-    [Description("Annotations of the Service, as load balancers ask for.")]
+    [Description("Annotations to add to the client Service, for example to configure a load balancer.")]
     public IDictionary<string, string>? Annotations { get; set; }
 }
 
@@ -36,17 +36,20 @@ public enum ServiceKind
 public sealed class NetworkPolicySpec : ApiModel
 {
     [Default]
-    [Description("Whether only members reach the ports of members, and clients only theirs.")]
+    [Description(
+        "If true, the operator creates a NetworkPolicy that lets only this cluster's members reach the peer port. " +
+        "The client and metrics ports stay open to all sources.")]
     public bool Enabled { get; set; }
 }
 
 public sealed class DisruptionSpec : ApiModel
 {
     [Default]
-    [Description("Whether a PodDisruptionBudget keeps a quorum.")]
+    [Description("If true, the operator creates a PodDisruptionBudget that blocks evictions that would break quorum.")]
     public bool Enabled { get; set; } = true;
 
     [Default]
-    [Description("Whether the only member of a cluster of one may be moved away: downtime, but no loss.")]
+    [Description(
+        "If true, the pod of a single-member cluster can be evicted. Eviction causes downtime but no data loss.")]
     public bool AllowSingleMemberEviction { get; set; } = true;
 }

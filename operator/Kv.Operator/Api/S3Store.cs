@@ -10,21 +10,21 @@ public abstract class S3Store : ApiModel
     [Required]
     [Pattern("^[a-z0-9][-a-z0-9.]*[a-z0-9]$")]
     [Length(3, 63)]
-    [Description("The bucket, which has to be there.")]
+    [Description("Name of the bucket. The bucket must already exist.")]
     public string Bucket { get; set; } = "";
 
     [Pattern("^https?://[^/\\s]+/?$")]
     [Length(1, 512)]
-    [Description("URL of the service, if it is not that of AWS.")]
+    [Description("URL of the S3-compatible service. Leave unset for AWS S3.")]
     public string? Endpoint { get; set; }
 
     [Length(1, 64)]
-    [Description("Region that requests are signed for, if the service asks for one.")]
+    [Description("Region used to sign requests. Defaults to us-east-1.")]
     public string? Region { get; set; }
 
     [Required]
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("Secret with accessKeyId and secretAccessKey.")]
+    [Description("Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey.")]
     public string CredentialsSecret { get; set; } = "";
 }

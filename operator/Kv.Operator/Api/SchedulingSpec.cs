@@ -9,34 +9,40 @@ namespace Kv.Operator.Api;
 public sealed class SchedulingSpec : ApiModel
 {
     [Default]
-    [Description("Whether members must, should or need not run on different nodes.")]
+    [Description(
+        "Places members on different nodes. Required enforces this, Preferred does it where possible, and Off " +
+        "disables it.")]
     public SpreadRule NodeSpread { get; set; } = SpreadRule.Preferred;
 
     [Default]
-    [Description("Whether members must, should or need not be spread evenly over zones.")]
+    [Description(
+        "Spreads members evenly across zones. Required enforces this, Preferred does it where possible, and Off " +
+        "disables it.")]
     public SpreadRule ZoneSpread { get; set; } = SpreadRule.Preferred;
 
     [ItemsMaximum(32)]
-    [Description("Labels that nodes must have.")]
+    [Description("Node selector of the member pods.")]
     public IDictionary<string, string>? NodeSelector { get; set; }
 
     [ItemsMaximum(32)]
-    [Description("Taints of nodes that members put up with.")]
+    [Description("Tolerations of the member pods.")]
     public IList<V1Toleration>? Tolerations { get; set; }
 
     // As it was written: the schema takes any object here, and one that is no affinity is told of its own cluster only.
     [PreserveUnknownFields]
-    [Description("Affinity instead of the one that nodeSpread stands for.")]
+    [Description("Affinity of the member pods, as in a pod spec. If set, nodeSpread is ignored.")]
     public JsonElement? Affinity { get; set; }
 
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("Priority class of the pods.")]
+    [Description("Name of the PriorityClass of the member pods.")]
     public string? PriorityClassName { get; set; }
 
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("Service account of the pods; members do not speak to the API, so the default one does.")]
+    [Description(
+        "Name of the ServiceAccount of the member pods. Members do not call the Kubernetes API, so the default " +
+        "account is enough.")]
     public string? ServiceAccountName { get; set; }
 }
 

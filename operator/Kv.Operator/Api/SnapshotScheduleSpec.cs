@@ -6,67 +6,73 @@ namespace Kv.Operator.Api;
 
 [ValidationRule(
     $"self.schedule.matches('{Patterns.Cron}')",
-    "spec.snapshots.schedule has five fields: minute, hour, day of the month, month, day of the week, as '0 3 * * *'")]
+    "spec.snapshots.schedule must be a cron expression with five fields " +
+    "(minute, hour, day of month, month, day of week), such as '0 3 * * *'")]
 public sealed class SnapshotScheduleSpec : ApiModel
 {
     [Required]
     [Length(9, 100)]
-    [Description("When snapshots are taken, as cron has it: minute, hour, day, month, day of the week.")]
+    [Description("When to take snapshots, in cron format: minute, hour, day of month, month, day of week.")]
     public string Schedule { get; set; } = "";
 
     [Pattern("^[A-Za-z][-A-Za-z0-9_+/]*$")]
     [Length(1, 64)]
-    [Description("Whose clock counts, as Europe/Berlin; UTC if empty.")]
+    [Description("Time zone of the schedule, such as Europe/Berlin. Defaults to UTC.")]
     public string? TimeZone { get; set; }
 
-    [Description("While true, no snapshot is taken; what was missed meanwhile is made good by one.")]
+    [Description(
+        "If true, no scheduled snapshots are taken. If runs were missed, one snapshot is taken when the schedule " +
+        "resumes.")]
     public bool? Suspend { get; set; }
 
-    [Description("Whether the first snapshot is taken at once.")]
+    [Description("If true, the first snapshot is taken immediately instead of at the first scheduled time.")]
     public bool? Immediate { get; set; }
 
-    [Description("How long snapshots of the schedule are kept; for ever if empty.")]
+    [Description(
+        "How long to keep scheduled snapshots. A successful snapshot is deleted once neither keepLast nor keepFor " +
+        "covers it, but the newest is always kept. If unset, they are kept forever.")]
     public SnapshotRetention? Retention { get; set; }
 
     [Pattern(Patterns.Span)]
     [Length(2, 8)]
-    [Description("How long one snapshot may take, as 90m, 2h or 1d; 1h if empty.")]
+    [Description("Time limit for each snapshot, such as 90m, 2h or 1d. Defaults to 1h.")]
     public string? Deadline { get; set; }
 
     [Required]
-    [Description("Where snapshots are kept.")]
+    [Description("Where to store scheduled snapshots. Set either persistentVolumeClaim or s3.")]
     public SnapshotDestination Destination { get; set; } = new();
 }
 
 [ValidationRule(
     "has(self.keepLast) || has(self.keepFor)",
-    "give spec.snapshots.retention.keepLast or spec.snapshots.retention.keepFor, or both")]
+    "set spec.snapshots.retention.keepLast or spec.snapshots.retention.keepFor, or both")]
 public sealed class SnapshotRetention : ApiModel
 {
     [RangeMinimum(1)]
     [RangeMaximum(1000)]
-    [Description("How many good ones are kept at least.")]
+    [Description("Keep at least this many of the most recent successful snapshots.")]
     public int? KeepLast { get; set; }
 
     [Pattern(Patterns.Span)]
     [Length(2, 8)]
-    [Description("For how long they are kept at least, as 12h, 30d or 4w.")]
+    [Description("Keep each successful snapshot for at least this long, such as 12h, 30d or 4w.")]
     public string? KeepFor { get; set; }
 }
 
 public sealed class KvScheduleStatus : ApiModel
 {
-    [Description("Since when there is a schedule.")]
+    [Description("Time when the operator first saw the schedule.")]
     public DateTime? Since { get; set; }
 
-    [Description("For what time the last snapshot was begun.")]
+    [Description("Scheduled time of the most recently started snapshot.")]
     public DateTime? LastRun { get; set; }
 
-    [Description("The KvSnapshot that is being taken.")]
+    [Description("Name of the KvSnapshot in progress.")]
     public string? Current { get; set; }
 
-    [Description("When the last good snapshot was done.")]
+    [Description("Time when the last successful snapshot completed.")]
     public DateTime? LastSuccess { get; set; }
 
+    [Description("Time when the next snapshot is due.")]
     public DateTime? NextRun { get; set; }
 }

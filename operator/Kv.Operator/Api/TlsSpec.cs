@@ -10,61 +10,65 @@ namespace Kv.Operator.Api;
     "spec.tls.client and spec.tls.peer cannot be added to or removed from an existing cluster")]
 [ValidationRule(
     "!has(self.client) || self.client.issuer != 'Secret' || has(self.client.secretName)",
-    "spec.tls.client.secretName is needed when spec.tls.client.issuer is Secret")]
+    "spec.tls.client.secretName is required when spec.tls.client.issuer is Secret")]
 [ValidationRule(
     "!has(self.peer) || self.peer.issuer != 'Secret' || has(self.peer.secretName)",
-    "spec.tls.peer.secretName is needed when spec.tls.peer.issuer is Secret")]
+    "spec.tls.peer.secretName is required when spec.tls.peer.issuer is Secret")]
 [ValidationRule(
     "!has(self.client) || self.client.issuer != 'CertManager' || has(self.client.issuerRef)",
-    "spec.tls.client.issuerRef is needed when spec.tls.client.issuer is CertManager")]
+    "spec.tls.client.issuerRef is required when spec.tls.client.issuer is CertManager")]
 [ValidationRule(
     "!has(self.peer) || self.peer.issuer != 'CertManager' || has(self.peer.issuerRef)",
-    "spec.tls.peer.issuerRef is needed when spec.tls.peer.issuer is CertManager")]
+    "spec.tls.peer.issuerRef is required when spec.tls.peer.issuer is CertManager")]
 public sealed class TlsSpec : ApiModel
 {
-    [Description("Certificates that clients see.")]
+    [Description("Enables TLS for client connections. Set it to {} to use certificates issued by the operator.")]
     public ClientTlsSpec? Client { get; set; }
 
-    [Description("Certificates between members; each always has to show one.")]
+    [Description("Enables mutual TLS between members. Set it to {} to use certificates issued by the operator.")]
     public PeerTlsSpec? Peer { get; set; }
 }
 
 public sealed class ClientTlsSpec : ApiModel
 {
     [Default]
-    [Description("Who issues the certificates: the operator's own authority, a Secret of yours, or cert-manager.")]
+    [Description(
+        "Source of the certificates: the operator's own CA (Operator), a Secret that you provide (Secret), or " +
+        "cert-manager (CertManager).")]
     public CertificateIssuer Issuer { get; set; } = CertificateIssuer.Operator;
 
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("Secret with tls.crt, tls.key and ca.crt, if that is the issuer.")]
+    [Description("Name of a Secret with tls.crt, tls.key and ca.crt. Required if issuer is Secret.")]
     public string? SecretName { get; set; }
 
-    [Description("Issuer of cert-manager, if that is the issuer.")]
+    [Description("The cert-manager issuer that signs the certificates. Required if issuer is CertManager.")]
     public IssuerReference? IssuerRef { get; set; }
 
     [Default]
-    [Description("Whether clients have to show a certificate of the same authority.")]
+    [Description("If true, clients must present a certificate signed by the same CA as the server certificate.")]
     public bool RequireClientCertificate { get; set; }
 
     [ItemsMaximum(32)]
     [ItemPattern(Patterns.HostOrAddress, 253)]
-    [Description("Host names and addresses that the certificates are also for.")]
+    [Description("Extra DNS names and IP addresses to include in the server certificate.")]
     public IList<string>? ExtraNames { get; set; }
 }
 
 public sealed class PeerTlsSpec : ApiModel
 {
     [Default]
-    [Description("Who issues the certificates: the operator's own authority, a Secret of yours, or cert-manager.")]
+    [Description(
+        "Source of the certificates: the operator's own CA (Operator), a Secret that you provide (Secret), or " +
+        "cert-manager (CertManager).")]
     public CertificateIssuer Issuer { get; set; } = CertificateIssuer.Operator;
 
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("Secret with tls.crt, tls.key and ca.crt, if that is the issuer.")]
+    [Description("Name of a Secret with tls.crt, tls.key and ca.crt. Required if issuer is Secret.")]
     public string? SecretName { get; set; }
 
-    [Description("Issuer of cert-manager, if that is the issuer.")]
+    [Description("The cert-manager issuer that signs the certificates. Required if issuer is CertManager.")]
     public IssuerReference? IssuerRef { get; set; }
 }
 
@@ -86,10 +90,10 @@ public sealed class IssuerReference : ApiModel
     [Required]
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("Name of the issuer.")]
+    [Description("Name of the cert-manager Issuer or ClusterIssuer.")]
     public string Name { get; set; } = "";
 
     [Default]
-    [Description("Whether the issuer is of the namespace or of the whole Kubernetes.")]
+    [Description("Kind of the issuer: Issuer (in the same namespace) or ClusterIssuer (cluster-wide).")]
     public IssuerKind Kind { get; set; } = IssuerKind.Issuer;
 }

@@ -7,27 +7,29 @@ namespace Kv.Operator.Api;
 public sealed class UpgradeSpec : ApiModel
 {
     [Default]
-    [Description("Whether a snapshot is taken, and found right, before the first member gets another version.")]
+    [Description(
+        "If true, the operator takes and verifies a snapshot before it changes the version of any member. If no " +
+        "destination is set here or in spec.snapshots, the snapshot is skipped.")]
     public bool SnapshotBefore { get; set; } = true;
 
-    [Description("Where that snapshot is kept; where those of spec.snapshots are if empty.")]
+    [Description("Where to store the pre-upgrade snapshot. Defaults to spec.snapshots.destination.")]
     public SnapshotDestination? Destination { get; set; }
 }
 
 public sealed class KvUpgradeSnapshotStatus : ApiModel
 {
-    [Description("The KvSnapshot.")]
+    [Description("Name of the KvSnapshot.")]
     public string? Name { get; set; }
 
-    [Description("Image that the members had when it was asked for.")]
+    [Description("Image that the members were running when the snapshot was requested.")]
     public string? From { get; set; }
 
-    [Description("Attempts, this one included.")]
+    [Description("Number of the current attempt, starting at 1.")]
     public int? Attempt { get; set; }
 
-    [Description("Since when it is asked for.")]
+    [Description("Time when the snapshot was requested.")]
     public DateTime? At { get; set; }
 
-    [Description("Taking, Verified or Skipped.")]
+    [Description("State of the pre-upgrade snapshot: Taking, Verified or Skipped.")]
     public string? Step { get; set; }
 }

@@ -15,11 +15,11 @@ namespace Kv.Operator.Api;
 [GenericAdditionalPrinterColumn(".status.phase", "Phase", "string")]
 [GenericAdditionalPrinterColumn(".metadata.creationTimestamp", "Age", "date")]
 [GenericAdditionalPrinterColumn(".status.message", "Message", "string", Priority = 1)]
-[Description("A replicated key-value store that speaks etcd's protocols.")]
+[Description("A replicated, etcd-compatible key-value store.")]
 [ValidationRule(
     "size(self.metadata.name) <= 40",
-    "metadata.name may have at most 40 characters: names of pods and hosts are made from it")]
+    "metadata.name must be at most 40 characters long, because pod and host names are derived from it")]
 [ValidationRule(
     "self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",
-    "metadata.name must be a DNS label that begins with a letter: names of Services and hosts are made from it")]
+    "metadata.name must be a DNS label that starts with a letter, because Service and host names are derived from it")]
 public sealed class V1KvCluster : CustomKubernetesEntity<KvClusterSpec, KvClusterStatus>;

@@ -13,31 +13,31 @@ namespace Kv.Operator.Api;
 [GenericAdditionalPrinterColumn(".status.size", "Size", "integer")]
 [GenericAdditionalPrinterColumn(".status.verified", "Verified", "boolean")]
 [GenericAdditionalPrinterColumn(".metadata.creationTimestamp", "Age", "date")]
-[Description("One snapshot of a KvCluster.")]
+[Description("A point-in-time backup of a KvCluster. Creating a KvSnapshot takes the snapshot.")]
 public sealed class V1KvSnapshot : CustomKubernetesEntity<KvSnapshotSpec, KvSnapshotStatus>;
 
 [ValidationRule(
     "self.cluster == oldSelf.cluster && self.destination == oldSelf.destination",
-    "spec.cluster and spec.destination of a KvSnapshot cannot be changed: make another one")]
+    "spec.cluster and spec.destination of a KvSnapshot cannot be changed: create a new KvSnapshot instead")]
 public sealed class KvSnapshotSpec : ApiModel
 {
     [Required]
     [Pattern(Patterns.ClusterName)]
     [Length(1, 40)]
-    [Description("The KvCluster in the same namespace.")]
+    [Description("Name of the KvCluster to back up, in the same namespace. Cannot be changed later.")]
     public string Cluster { get; set; } = "";
 
     [Required]
-    [Description("Where the snapshot is kept.")]
+    [Description("Where to store the snapshot. Set either persistentVolumeClaim or s3. Cannot be changed later.")]
     public SnapshotDestination Destination { get; set; } = new();
 
     [Default]
-    [Description("What becomes of the snapshot where it is kept when this object is deleted.")]
+    [Description("Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted.")]
     public SnapshotDeletion DeletionPolicy { get; set; } = SnapshotDeletion.Retain;
 
     [Pattern(Patterns.Span)]
     [Length(2, 8)]
-    [Description("How long it may take, as 90m, 2h or 1d; 1h if empty.")]
+    [Description("Time limit for taking the snapshot, such as 90m, 2h or 1d. Defaults to 1h.")]
     public string? Deadline { get; set; }
 }
 
@@ -49,64 +49,74 @@ public enum SnapshotDeletion
 
 [ValidationRule(
     "has(self.persistentVolumeClaim) != has(self.s3)",
-    "give exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3")]
+    "set exactly one of destination.persistentVolumeClaim and destination.s3")]
 public sealed class SnapshotDestination : ApiModel
 {
-    [Description("A folder in the volume of a claim.")]
+    [Description("Stores snapshots in a directory on a PersistentVolumeClaim.")]
     public ClaimDestination? PersistentVolumeClaim { get; set; }
 
-    [Description("A bucket of a service that speaks S3.")]
+    [Description("Stores snapshots in S3 or an S3-compatible object store.")]
     public S3Destination? S3 { get; set; }
 }
 
 [ValidationRule(
     "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')",
-    "spec.destination.persistentVolumeClaim.path is a folder below that of the volume: without / at its head or ..")]
+    "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'")]
 public sealed class ClaimDestination : ApiModel
 {
     [Required]
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("The claim, in the namespace of the KvSnapshot.")]
+    [Description("Name of the PersistentVolumeClaim, in the same namespace.")]
     public string ClaimName { get; set; } = "";
 
     [Length(0, 512)]
-    [Description("Folder in the volume.")]
+    [Description(
+        "Directory for snapshots, relative to the root of the volume. Each file is stored as " +
+        "PATH/CLUSTER/SNAPSHOT.db.")]
     public string? Path { get; set; }
 }
 
 public sealed class S3Destination : S3Store
 {
     [Length(0, 512)]
-    [Description("What keys begin with.")]
+    [Description("Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.")]
     public string? Prefix { get; set; }
 }
 
 public sealed class KvSnapshotStatus : ApiModel
 {
-    [Description("Pending, Running, Verifying, Done or Failed.")]
+    [Description("Phase of the snapshot: Pending, Running, Verifying, Done or Failed.")]
     public string? Phase { get; set; }
 
+    [Description("Details of the current phase, such as what the snapshot is waiting for or why it failed.")]
     public string? Message { get; set; }
 
+    [Description("Revision of the key-value store at which the snapshot was taken.")]
     public long? Revision { get; set; }
 
-    [Description("Bytes.")]
+    [Description("Size of the snapshot file, in bytes.")]
     public long? Size { get; set; }
 
+    [Description("SHA-256 checksum of the snapshot file.")]
     public string? Sha256 { get; set; }
 
-    [Description("Where it is: a URL, or a path in the volume of the claim.")]
+    [Description("Where the snapshot is stored: an S3 URL, or a path on the PersistentVolumeClaim.")]
     public string? Location { get; set; }
 
-    [Description("Whether its checksum, its pages and its hash at its revision were found right.")]
+    [Description(
+        "True if the snapshot passed verification of its checksum, its database pages and its key-value hash at its " +
+        "revision.")]
     public bool? Verified { get; set; }
 
+    [Description("Time when the snapshot started.")]
     public DateTime? StartedAt { get; set; }
 
+    [Description("Time when the snapshot succeeded or failed.")]
     public DateTime? CompletedAt { get; set; }
 
     [ItemsMaximum(16)]
     [XListMapKeys("type")]
+    [Description("Conditions of the snapshot. Ready is true once the snapshot is stored and verified.")]
     public IList<V1Condition>? Conditions { get; set; }
 }

@@ -29,15 +29,15 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
     }
 
     [Theory]
-    [InlineData("{}", "give exactly one source in spec.bootstrap")]
-    [InlineData("""{"fromSnapshot":{}}""", "give exactly one of spec.bootstrap.fromSnapshot.name")]
+    [InlineData("{}", "set exactly one source in spec.bootstrap")]
+    [InlineData("""{"fromSnapshot":{}}""", "set exactly one of spec.bootstrap.fromSnapshot.name")]
     [InlineData(
         """{"fromSnapshot":{"name":"a","location":{"persistentVolumeClaim":{"claimName":"b","path":"c"}}}}""",
-        "give exactly one of spec.bootstrap.fromSnapshot.name")]
-    [InlineData("""{"fromSnapshot":{"location":{}}}""", "give exactly one of location.persistentVolumeClaim")]
+        "set exactly one of spec.bootstrap.fromSnapshot.name")]
+    [InlineData("""{"fromSnapshot":{"location":{}}}""", "set exactly one of location.persistentVolumeClaim")]
     [InlineData(
         """{"fromSnapshot":{"location":{"persistentVolumeClaim":{"claimName":"b","path":"../c"}}}}""",
-        "path is that of a file below the root of the volume")]
+        "location.persistentVolumeClaim.path must be a relative path")]
     [InlineData("""{"fromSnapshot":{"name":"a","bumpRevision":-1}}""", "bumpRevision")]
     public async Task What_says_nothing_or_too_much_is_refused(string bootstrap, string message)
     {

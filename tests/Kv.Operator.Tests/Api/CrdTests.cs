@@ -20,7 +20,7 @@ public sealed class CrdTests
         string text = CrdFiles.All().Single(file => file.Name == name).Text;
         if (Environment.GetEnvironmentVariable(Rewrite) == "1")
             File.WriteAllText(path, text);
-        Assert.True(File.ReadAllText(path) == text, $"{name} is not what the types say; {Rewrite}=1 writes it anew.");
+        Assert.True(File.ReadAllText(path) == text, $"{name} is out of date; run with {Rewrite}=1 to regenerate it.");
     }
 
     [Theory]

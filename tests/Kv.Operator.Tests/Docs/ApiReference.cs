@@ -10,12 +10,21 @@ internal static class ApiReference
 {
     private const string Head =
         """
-        # Reference of the API
+        # API reference
 
-        Every field of `KvCluster` and `KvSnapshot`, of the group `kvoperator.io`, version `v1`. Written from the types
-        in `Kv.Operator/Api`, as are the definitions in [`crds/`](../crds), by the test `ApiReferenceTests` with
-        `KV_REWRITE=1`. A field below `[]` is one of each member of a list, below `{}` of each value of a map. What the
-        API server refuses beyond a field stands under "Rules". [README.md](README.md) says what it is all for.
+        This page lists every field of `KvCluster` and `KvSnapshot` (`apiVersion: kvoperator.io/v1`). For examples, see
+        the [README](../README.md), [Back up and restore](backup.md) and [TLS and users](security.md).
+
+        - KvCluster: [spec](#kvcluster-spec), [status](#kvcluster-status),
+          [validation rules](#kvcluster-validation-rules)
+        - KvSnapshot: [spec](#kvsnapshot-spec), [status](#kvsnapshot-status),
+          [validation rules](#kvsnapshot-validation-rules)
+
+        In a field's path, `[]` stands for each item of a list and `{}` for each value of a map. A field marked
+        "required" must be set whenever its parent is set.
+
+        This page and the [CRDs](../crds) are generated from the types in `operator/Kv.Operator/Api`. To regenerate
+        them, run the tests `ApiReferenceTests` and `CrdTests` with `KV_REWRITE=1`.
 
         """;
 
@@ -35,8 +44,8 @@ internal static class ApiReference
         text.Append(CultureInfo.InvariantCulture, $" Short name: `{string.Join("`, `", names.ShortNames ?? [])}`.\n");
         foreach (string part in new[] { "spec", "status" })
         {
-            text.Append(CultureInfo.InvariantCulture, $"\n### {part} of {names.Kind}\n\n");
-            text.Append("| field | type | default | allowed | what it is |\n|---|---|---|---|---|\n");
+            text.Append(CultureInfo.InvariantCulture, $"\n### {names.Kind} {part}\n\n");
+            text.Append("| Field | Type | Default | Description | Allowed values |\n|---|---|---|---|---|\n");
             foreach (Field field in Below(part, schema.Properties![part]))
                 text.Append(field.Row());
         }
@@ -44,7 +53,8 @@ internal static class ApiReference
         string[] rules = [.. Rules(schema)];
         if (rules.Length == 0)
             return;
-        text.Append(CultureInfo.InvariantCulture, $"\n### Rules of {names.Kind}\n\n");
+        text.Append(CultureInfo.InvariantCulture, $"\n### {names.Kind} validation rules\n\n");
+        text.Append("The API server rejects an object that breaks one of these rules, with the message shown.\n\n");
         foreach (string rule in rules)
             text.Append(CultureInfo.InvariantCulture, $"- {Cell(rule)}\n");
     }
@@ -82,17 +92,26 @@ internal static class ApiReference
 
         private bool IsOfKubernetes => OfKubernetes.Any(each => Path.StartsWith(each, StringComparison.Ordinal));
 
+        private bool IsOfCondition => Path.StartsWith("status.conditions[].", StringComparison.Ordinal);
+
+        private string StandardDescription => this switch
+        {
+            { IsOfKubernetes: true } => "Same as in a Kubernetes pod spec.",
+            { IsOfCondition: true } => "Standard field of a Kubernetes condition.",
+            _ => "",
+        };
+
         public string Row()
         {
-            string what = Cell(Schema.Description ?? (IsOfKubernetes ? "As in a pod." : ""));
+            string what = Cell(Schema.Description ?? StandardDescription);
             string fallback = IsRequired ? "required" : Code(Schema.DefaultProperty?.ToJsonString());
-            return $"| `{Path}` | {TypeOf(Schema)} | {fallback} | {Allowed(Schema)} | {what} |\n";
+            return $"| `{Path}` | {TypeOf(Schema)} | {fallback} | {what} | {Allowed(Schema)} |\n";
         }
 
         private static string TypeOf(V1JSONSchemaProps schema) => schema switch
         {
             { XKubernetesIntOrString: true } => "integer or string",
-            { XKubernetesPreserveUnknownFields: true } => "object, as Kubernetes has it",
+            { XKubernetesPreserveUnknownFields: true } => "Kubernetes object",
             { Items: { } item } => $"list of {TypeOf(item)}",
             { AdditionalProperties.Schema: { } value } => $"map of {TypeOf(value)}",
             { Format: "date-time" } => "time",
@@ -109,11 +128,11 @@ internal static class ApiReference
             if (Span(schema.MinLength, schema.MaxLength) is { } length)
                 parts.Add($"{length} characters");
             if ((schema.MaxItems ?? schema.MaxProperties) is { } most)
-                parts.Add(string.Create(CultureInfo.InvariantCulture, $"at most {most}"));
+                parts.Add(string.Create(CultureInfo.InvariantCulture, $"at most {most} entries"));
             if (schema.Pattern is { } pattern)
-                parts.Add($"like {Code(pattern)}");
+                parts.Add($"must match {Code(pattern)}");
             if (schema.Items is { Pattern: not null } item)
-                parts.Add($"each {Allowed(item)}");
+                parts.Add($"each entry: {Allowed(item)}");
             return string.Join("; ", parts);
         }
 
