@@ -1,6 +1,6 @@
 apiVersion: v2
 name: kv-cluster
-description: A KvCluster, a replicated key-value store that speaks etcd's protocols. Needs the operator (chart kv-operator).
+description: Creates a KvCluster, a replicated, etcd-compatible key-value store. Requires the kv-operator chart.
 type: application
 version: 3.7.1
 appVersion: "3.7.1"

@@ -1,4 +1,4 @@
-# The schema of the values but for spec, which generate.sh adds from the definition of KvCluster.
+# Schema of all values except spec, which generate.sh adds from the KvCluster CRD.
 $schema: http://json-schema.org/draft-07/schema#
 title: Values of kv-cluster
 type: object
@@ -6,24 +6,27 @@ additionalProperties: false
 properties:
   global: { type: object }
   fullnameOverride:
-    description: Name of the KvCluster, instead of the release's.
+    description: Name of the KvCluster. Defaults to the release name.
     type: string
     maxLength: 40
     pattern: "^([a-z]([-a-z0-9]*[a-z0-9])?)?$"
-  namespaceOverride: { description: "Namespace, instead of the release's.", type: string, maxLength: 63 }
-  commonLabels: { description: Labels that all objects get., type: object, additionalProperties: { type: string } }
+  namespaceOverride:
+    description: Namespace of all objects. Defaults to the release namespace.
+    type: string
+    maxLength: 63
+  commonLabels: { description: Labels added to all objects., type: object, additionalProperties: { type: string } }
   commonAnnotations:
-    description: Annotations that all objects get.
+    description: Annotations added to all objects.
     type: object
     additionalProperties: { type: string }
-  annotations: { description: Annotations of the KvCluster., type: object, additionalProperties: { type: string } }
-  keep: { description: Whether the KvCluster stays when the release is uninstalled., type: boolean }
+  annotations: { description: Annotations added to the KvCluster., type: object, additionalProperties: { type: string } }
+  keep: { description: Keep the KvCluster when the release is uninstalled., type: boolean }
   podMonitor:
     type: object
     additionalProperties: false
     properties:
-      enabled: { description: Whether a PodMonitor scrapes the members., type: boolean }
+      enabled: { description: Create a PodMonitor for the members., type: boolean }
       labels: { type: object, additionalProperties: { type: string } }
       interval: { type: string, pattern: "^[0-9]+(ms|s|m|h)$" }
       metricRelabelings: { type: array, items: { type: object } }
-  extraObjects: { description: Further objects of the release., type: array, items: { type: [object, string] } }
+  extraObjects: { description: Extra Kubernetes objects to install., type: array, items: { type: [object, string] } }

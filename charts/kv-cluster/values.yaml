@@ -1,35 +1,35 @@
-# Values of the chart kv-cluster. values.schema.json says what is allowed; README.md has them in a table.
+# Default values for the kv-cluster chart. Helm validates them against values.schema.json. README.md lists them.
 
-# -- Name of the KvCluster, instead of the release's. It cannot be changed later.
+# -- Name of the KvCluster. Defaults to the release name. Cannot be changed later.
 fullnameOverride: ""
-# -- Namespace, instead of the release's.
+# -- Namespace of all objects. Defaults to the release namespace.
 namespaceOverride: ""
-# -- Labels that all objects get.
+# -- Labels added to all objects.
 commonLabels: {}
-# -- Annotations that all objects get.
+# -- Annotations added to all objects.
 commonAnnotations: {}
-# -- Annotations of the KvCluster.
+# -- Annotations added to the KvCluster.
 annotations: {}
 
-# -- The specification of the KvCluster, as it is: `kubectl explain kvcluster.spec` lists its fields, and so does the
-# schema. What is left out is the operator's choice.
+# -- The KvCluster spec, passed through unchanged. Omitted fields get the operator's defaults. For the list of fields,
+# see docs/api.md or run `kubectl explain kvcluster.spec`.
 spec:
   replicas: 3
   storage:
     size: 1Gi
 
-# -- Whether the KvCluster stays when the release is uninstalled.
+# -- Keep the KvCluster when the release is uninstalled.
 keep: false
 
 podMonitor:
-  # -- Whether a PodMonitor scrapes the members. Not needed where the operator's chart has one for all clusters.
+  # -- Create a PodMonitor for the members. Not needed if the kv-operator chart has metrics.members.enabled set.
   enabled: false
-  # -- Labels, by which a Prometheus may choose it.
+  # -- Labels added to the PodMonitor, to match your Prometheus's podMonitorSelector.
   labels: {}
-  # -- How often.
+  # -- Scrape interval.
   interval: 15s
-  # -- Relabelings of metrics.
+  # -- Relabeling rules applied to scraped metrics.
   metricRelabelings: []
 
-# -- Further objects of the release; strings are templates.
+# -- Extra Kubernetes objects to install with the release. Strings are rendered as Helm templates.
 extraObjects: []

@@ -1,10 +1,10 @@
 apiVersion: v2
 name: kv-operator
-description: The operator of KvOperator, which keeps replicated key-value clusters that speak etcd's protocols.
+description: A Kubernetes operator that deploys and manages replicated, etcd-compatible key-value clusters.
 type: application
 version: 3.7.1
 appVersion: "3.7.1"
-# CEL with quantities in the definitions; "-0" lets in the versions of clouds, such as v1.30.2-gke.1.
+# The CRDs use CEL quantity functions. The "-0" also accepts cloud providers' versions, such as v1.30.2-gke.1.
 kubeVersion: ">=1.29.0-0"
 keywords: [etcd, key-value, database, operator]
 annotations:
@@ -16,12 +16,12 @@ annotations:
       version: v1
       name: kvclusters.kvoperator.io
       displayName: KvCluster
-      description: A replicated key-value store that speaks etcd's protocols.
+      description: A replicated, etcd-compatible key-value store.
     - kind: KvSnapshot
       version: v1
       name: kvsnapshots.kvoperator.io
       displayName: KvSnapshot
-      description: A snapshot of a KvCluster.
+      description: A point-in-time backup of a KvCluster.
   artifacthub.io/crdsExamples: |
     - apiVersion: kvoperator.io/v1
       kind: KvCluster

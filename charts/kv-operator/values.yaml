@@ -1,117 +1,123 @@
-# Values of the chart kv-operator. values.schema.json says what is allowed; README.md has them in a table.
+# Default values for the kv-operator chart. Helm validates them against values.schema.json. README.md lists them.
 
-# -- Part of the names of all objects, instead of the chart's name.
+# -- Replaces the chart name in object names.
 nameOverride: ""
-# -- Name of all objects, instead of one made of the release's and the chart's.
+# -- Base name of all objects. By default it is built from the release name and the chart name.
 fullnameOverride: ""
-# -- Namespace of all objects, instead of the release's.
+# -- Namespace of all objects. Defaults to the release namespace.
 namespaceOverride: ""
-# -- Labels that all objects get.
+# -- Labels added to all objects.
 commonLabels: {}
-# -- Annotations that all objects get.
+# -- Annotations added to all objects.
 commonAnnotations: {}
 
 image:
-  # -- Registry of the operator's image, with its path if it has one; empty for that of the container runtime.
+  # -- Registry of the operator image, with an optional port and path. If empty, the container runtime's default is
+  # used.
   registry: ""
-  # -- Repository of the operator's image.
+  # -- Repository of the operator image, without registry or tag.
   repository: kvoperator/kv-operator
-  # -- Tag; the version of the application if empty.
+  # -- Tag of the operator image. Defaults to the chart's appVersion.
   tag: ""
-  # -- Digest, as sha256:...; it goes before the tag.
+  # -- Digest of the operator image (sha256:...). If set, the tag is ignored.
   digest: ""
-  # -- When the image is fetched.
+  # -- Pull policy for the operator image.
   pullPolicy: IfNotPresent
 
-# -- Secrets to fetch the operator's image with, as a list of { name: ... }.
+# -- Secrets used to pull the operator image, as a list of { name: ... }.
 imagePullSecrets: []
 
-# -- How many operators there are. One works; another stands by with filled caches.
+# -- Number of operator pods. One is the leader; the others stand by with their caches synced.
 replicaCount: 1
 
-# -- Namespaces whose clusters are kept; all if empty. Each gets a Role, and nothing is allowed anywhere else.
+# -- Namespaces in which the operator manages clusters. Empty means all namespaces. If set, the operator gets a Role in
+# each listed namespace instead of access to all namespaces.
 watchNamespaces: []
 
 crds:
-  # -- Whether the definitions of KvCluster and KvSnapshot are part of the release, and upgraded with it.
+  # -- Install and upgrade the KvCluster and KvSnapshot CRDs with the release.
   enabled: true
-  # -- Whether they stay when the release is uninstalled. Without them all clusters are deleted.
+  # -- Keep the CRDs when the release is uninstalled. Deleting the CRDs deletes every KvCluster.
   keep: true
-  # -- Annotations of the definitions.
+  # -- Annotations added to the CRDs.
   annotations: {}
 
 rbac:
-  # -- Whether the operator's rights are part of the release.
+  # -- Create the roles and role bindings that the operator needs.
   create: true
-  # -- Whether the roles view, edit and admin of the cluster speak of KvClusters.
+  # -- Add permissions for KvClusters and KvSnapshots to the built-in view, edit and admin ClusterRoles.
   aggregate: true
-  # -- Whether the operator may read nodes, volumes and storage classes. Without, it knows no zones, grows no volumes, and replaces none that was lost with its node.
+  # -- Allow the operator to read Nodes, PersistentVolumes and StorageClasses. Without this, it cannot look up zones,
+  # expand volumes, or replace a member whose local volume was lost with its node.
   clusterReads: true
-  # -- Whether it may write the Certificates of cert-manager, for clusters whose issuer is CertManager.
+  # -- Allow the operator to manage cert-manager Certificates. Needed for clusters that use the CertManager issuer.
   certManager: true
 
 serviceAccount:
-  # -- Whether the account is part of the release.
+  # -- Create a ServiceAccount for the operator.
   create: true
-  # -- Its name; that of the other objects if empty.
+  # -- Name of the ServiceAccount. Defaults to the base name of the other objects, or to "default" if create is false.
   name: ""
-  # -- Its annotations.
+  # -- Annotations added to the ServiceAccount.
   annotations: {}
 
 members:
-  # -- Registry of the node's image, with its path if it has one; empty for that of the container runtime.
+  # -- Registry of the kv-node image, with an optional port and path. If empty, the container runtime's default is used.
   registry: ""
-  # -- Repository of the node's image. The tag is the version of a cluster.
+  # -- Repository of the kv-node image, without registry or tag. Each cluster's version is used as the tag.
   repository: kvoperator/kv-node
-  # -- Version of clusters that name none; the version of the application if empty.
+  # -- Version of kv-node for new clusters that do not set one. Defaults to the chart's appVersion.
   defaultVersion: ""
-  # -- Address that members listen on: "[::]" where there is IPv6 alone, "$(POD_IP)" for that of each pod, where no forwarded port reaches it. Another restarts them one by one.
+  # -- Address that members listen on. Use "[::]" on IPv6-only networks. Use "$(POD_IP)" to listen only on the pod IP;
+  # kubectl port-forward then cannot reach the members. Changing this value restarts the members one at a time.
   listenAddress: 0.0.0.0
 
 config:
-  # -- What names of Services end in.
+  # -- DNS domain of the Kubernetes cluster, used as the suffix of Service host names.
   clusterDomain: cluster.local
-  # -- Clusters that are worked on at the same time.
+  # -- Maximum number of clusters that are reconciled concurrently.
   workers: 8
   client:
-    # -- Requests a second to the API.
+    # -- Rate limit for Kubernetes API requests, per second.
     qps: 50
-    # -- Requests at once to the API.
+    # -- Number of Kubernetes API requests allowed in a burst before the rate limit applies.
     burst: 100
-  # -- Whether several operators elect one that works. Needed for more than one replica, and for upgrades that overlap.
+  # -- Use leader election so that only one operator pod is active. Required for more than one replica and for rolling
+  # updates of the operator.
   leaderElection: true
-  # -- json or text.
+  # -- Log format: json or text.
   logFormat: json
-  # -- Seconds until a pod with new settings that does not serve stops the roll.
+  # -- Seconds that an updated member has to become healthy before the rolling update is reported as stalled.
   rollDeadlineSeconds: 600
-  # -- Seconds between the steps of a change of certificate authority.
+  # -- Seconds to wait between the steps of a CA rotation.
   trustSettlingSeconds: 300
-  # -- Address that is listened on: "[::]" where there is IPv6 alone, "$(POD_IP)" for that of the pod.
+  # -- Address that the operator listens on. Use "[::]" on IPv6-only networks, or "$(POD_IP)" for the pod IP only.
   listenAddress: 0.0.0.0
-  # -- Port of /healthz and /readyz.
+  # -- Port for /healthz and /readyz.
   healthPort: 8081
-  # -- Port of /metrics, and of the status page.
+  # -- Port for /metrics and the status page.
   metricsPort: 8080
-  # -- Whether there is a page of all clusters, at / on the port of metrics. Like metrics it has no login of its own.
+  # -- Serve a status page for all clusters at / on the metrics port. Like /metrics, it has no authentication.
   statusPage: true
 
-# -- Further flags of kv-operator.
+# -- Extra command-line flags for kv-operator.
 extraArgs: []
-# -- Further variables, as in a container; those of OpenTelemetry make the operator export metrics and traces.
+# -- Extra environment variables for the operator container. Set OTEL_* variables here to export metrics and traces with
+# OpenTelemetry.
 extraEnv: []
-# -- Further volumes of the pod.
+# -- Extra volumes for the operator pod.
 extraVolumes: []
-# -- Where they are mounted.
+# -- Extra volume mounts for the operator container.
 extraVolumeMounts: []
-# -- Further objects of the release; strings are templates.
+# -- Extra Kubernetes objects to install with the release. Strings are rendered as Helm templates.
 extraObjects: []
 
-# -- CPU and memory. There is no limit for CPU: a limit would slow repairs when they matter.
+# -- CPU and memory requests and limits of the operator. There is no CPU limit, because throttling would delay repairs.
 resources:
   requests: { cpu: 50m, memory: 128Mi }
   limits: { memory: 256Mi }
 
-# -- What all containers of the pod may do: the restricted profile.
+# -- Security context of the operator pod. The default meets the restricted Pod Security Standard.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -119,102 +125,102 @@ podSecurityContext:
   fsGroup: 65532
   seccompProfile: { type: RuntimeDefault }
 
-# -- What the container may do: the restricted profile.
+# -- Security context of the operator container. The default meets the restricted Pod Security Standard.
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: { drop: [ALL] }
 
-# -- Annotations of the pod.
+# -- Annotations added to the operator pod.
 podAnnotations: {}
-# -- Labels of the pod.
+# -- Labels added to the operator pod.
 podLabels: {}
-# -- Annotations of the Deployment.
+# -- Annotations added to the Deployment.
 deploymentAnnotations: {}
-# -- Labels that nodes must have.
+# -- Node selector of the operator pod.
 nodeSelector: {}
-# -- Taints of nodes that the pod puts up with.
+# -- Tolerations of the operator pod.
 tolerations: []
-# -- Affinity; if empty, operators keep off each other's nodes where they can.
+# -- Affinity of the operator pod. If empty, replicas prefer to run on different nodes.
 affinity: {}
-# -- Constraints of topology spread.
+# -- Topology spread constraints of the operator pod.
 topologySpreadConstraints: []
-# -- Priority class of the pod.
+# -- PriorityClass of the operator pod.
 priorityClassName: ""
-# -- Seconds that the operator has to end.
+# -- Seconds that the operator has to shut down before it is killed.
 terminationGracePeriodSeconds: 10
-# -- Old sets of pods that are kept for a roll-back.
+# -- Number of old ReplicaSets kept for rollbacks.
 revisionHistoryLimit: 3
 
 pdb:
-  # -- Whether a PodDisruptionBudget lets one operator go at a time.
+  # -- Create a PodDisruptionBudget for the operator pods.
   enabled: true
-  # -- How many may go at a time.
+  # -- Maximum number of operator pods that can be evicted at once.
   maxUnavailable: 1
 
 networkPolicy:
-  # -- Whether only the ports of health and metrics are reached.
+  # -- Create a NetworkPolicy that allows ingress only to the operator's health and metrics ports.
   enabled: false
-  # -- Who may read the metrics, as peers of a NetworkPolicy; everybody if empty.
+  # -- Sources allowed to reach the metrics port, as a list of NetworkPolicy peers. Empty allows all sources.
   metricsFrom: []
   egress:
-    # -- Whether the operator reaches only name servers, members and the API.
+    # -- Restrict the operator's egress to DNS, cluster members and the Kubernetes API server.
     enabled: false
-    # -- Where the API is, as CIDRs; any address on the API's ports if empty.
+    # -- CIDRs of the Kubernetes API server. If empty, any address is allowed on apiServerPorts.
     apiServerCIDRs: []
-    # -- Ports of the API.
+    # -- Ports of the Kubernetes API server.
     apiServerPorts: [443, 6443]
-  # -- Further rules of ingress.
+  # -- Extra ingress rules.
   extraIngress: []
-  # -- Further rules of egress, such as to the etcd clusters that are adopted.
+  # -- Extra egress rules, for example to reach an etcd cluster that is being adopted.
   extraEgress: []
 
 metrics:
   podMonitor:
-    # -- Whether a PodMonitor of the Prometheus operator scrapes the operator.
+    # -- Create a PodMonitor that scrapes the operator. Requires the Prometheus Operator.
     enabled: false
-    # -- Labels, by which a Prometheus may choose it.
+    # -- Labels added to the PodMonitor, to match your Prometheus's podMonitorSelector.
     labels: {}
-    # -- How often.
+    # -- Scrape interval.
     interval: 30s
-    # -- Relabelings of targets.
+    # -- Relabeling rules applied to targets before scraping.
     relabelings: []
-    # -- Relabelings of metrics.
+    # -- Relabeling rules applied to scraped metrics.
     metricRelabelings: []
   serviceMonitor:
-    # -- Whether a ServiceMonitor does, for Prometheis that know no other.
+    # -- Create a ServiceMonitor that scrapes the operator. Use this if your Prometheus does not select PodMonitors.
     enabled: false
-    # -- Labels, by which a Prometheus may choose it.
+    # -- Labels added to the ServiceMonitor, to match your Prometheus's serviceMonitorSelector.
     labels: {}
-    # -- How often.
+    # -- Scrape interval.
     interval: 30s
   members:
-    # -- Whether a PodMonitor scrapes the members of all clusters.
+    # -- Create a PodMonitor that scrapes the members of all clusters.
     enabled: false
-    # -- Labels, by which a Prometheus may choose it.
+    # -- Labels added to the PodMonitor, to match your Prometheus's podMonitorSelector.
     labels: {}
-    # -- How often.
+    # -- Scrape interval.
     interval: 15s
-    # -- Relabelings of metrics.
+    # -- Relabeling rules applied to scraped metrics.
     metricRelabelings: []
   prometheusRule:
-    # -- Whether a PrometheusRule has the alerts.
+    # -- Create a PrometheusRule with the chart's alerts.
     enabled: false
-    # -- Labels, by which a Prometheus may choose it.
+    # -- Labels added to the PrometheusRule, to match your Prometheus's ruleSelector.
     labels: {}
-    # -- Labels of each alert.
+    # -- Labels added to every alert.
     alertLabels: {}
-    # -- Names of alerts that are left out.
+    # -- Names of alerts to disable.
     exclude: []
-    # -- Where the runbooks are; an alert's is NAME.md there.
+    # -- Base URL of the runbooks. Each alert links to ALERT_NAME.md under this URL.
     runbookBaseUrl: https://github.com/kvoperator/kvoperator/blob/main/charts/kv-operator/runbooks
 
 dashboards:
-  # -- Whether there are ConfigMaps with Grafana's dashboards.
+  # -- Create ConfigMaps that contain the Grafana dashboards.
   enabled: false
-  # -- Their namespace; that of the release if empty.
+  # -- Namespace of the dashboard ConfigMaps. Defaults to the release namespace.
   namespace: ""
-  # -- Labels, by which Grafana's sidecar finds them.
+  # -- Labels that Grafana's sidecar uses to discover the ConfigMaps.
   labels: { grafana_dashboard: "1" }
-  # -- Annotations, such as grafana_folder.
+  # -- Annotations added to the ConfigMaps, such as grafana_folder.
   annotations: {}

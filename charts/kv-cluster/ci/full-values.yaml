@@ -1,4 +1,4 @@
-# Everything at once.
+# Most options enabled together.
 fullnameOverride: store
 commonLabels: { team: storage }
 commonAnnotations: { example.org/contact: storage }

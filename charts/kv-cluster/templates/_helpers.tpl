@@ -1,8 +1,8 @@
-{{- /* Names of pods and hosts are made from it, so it is no longer than the definition allows. */ -}}
+{{- /* Pod and host names are derived from this name, so the CRD limits its length and characters. */ -}}
 {{- define "kv-cluster.name" -}}
 {{- $name := default .Release.Name .Values.fullnameOverride -}}
 {{- if or (gt (len $name) 40) (not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" $name)) -}}
-{{- fail (printf "%q cannot be the name of a KvCluster: at most 40 letters, digits and hyphens, and a letter first; set fullnameOverride" $name) -}}
+{{- fail (printf "%q is not a valid KvCluster name. It must have at most 40 lowercase letters, digits and hyphens, start with a letter and not end with a hyphen. Rename the release or set fullnameOverride." $name) -}}
 {{- end -}}
 {{- $name -}}
 {{- end -}}

@@ -5,7 +5,7 @@ kind: PodMonitor
 metadata:
   {{- include "kv-cluster.metadata" (dict "root" $ "labels" .labels) | nindent 2 }}
 spec:
-  # A job is a cluster and an instance a member, as in what is made for etcd.
+  # The job label names the cluster and the instance label the member, as etcd's dashboards and alerts expect.
   jobLabel: kvoperator.io/cluster
   selector:
     matchLabels:

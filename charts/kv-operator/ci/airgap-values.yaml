@@ -1,4 +1,4 @@
-# Images from a registry of one's own, by digest.
+# Images from a private registry, pinned by digest.
 image:
   registry: registry.example.org:5000
   digest: sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef

@@ -1,4 +1,4 @@
-# Everything that can be added.
+# All of the extra* values.
 nameOverride: kvo
 commonLabels: { team: storage }
 commonAnnotations: { example.org/contact: storage }

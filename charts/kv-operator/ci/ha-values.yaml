@@ -1,4 +1,4 @@
-# Two operators, on nodes of the control plane.
+# Two operator replicas on control plane nodes.
 replicaCount: 2
 priorityClassName: system-cluster-critical
 nodeSelector: { node-role.kubernetes.io/control-plane: "" }

@@ -1,4 +1,4 @@
-# All that Prometheus and Grafana can have.
+# All Prometheus and Grafana integrations.
 metrics:
   podMonitor:
     enabled: true

@@ -1,3 +1,3 @@
-# For some namespaces alone, with no rights anywhere else.
+# Watches only some namespaces, with no permissions in the others.
 watchNamespaces: [team-a, team-b]
 rbac: { clusterReads: false, aggregate: false, certManager: false }

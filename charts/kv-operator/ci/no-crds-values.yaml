@@ -1,4 +1,4 @@
-# Definitions, account and rights are somebody else's.
+# CRDs, ServiceAccount and RBAC are managed outside the chart.
 crds: { enabled: false }
 rbac: { create: false, aggregate: false }
 serviceAccount: { create: false, name: someone }

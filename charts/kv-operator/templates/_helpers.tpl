@@ -19,9 +19,9 @@
 {{- default .Release.Namespace .Values.namespaceOverride -}}
 {{- end -}}
 
-{{- /* Names are quoted wherever they stand: Kubernetes allows some that YAML takes for numbers. */ -}}
+{{- /* Names are always quoted, because YAML would parse some valid Kubernetes names as numbers. */ -}}
 
-{{- /* What pods are chosen by. It cannot change, so it knows neither version nor chart. */ -}}
+{{- /* A Deployment's selector is immutable, so these labels must not include a version. */ -}}
 {{- define "kv-operator.selectorLabels" -}}
 app.kubernetes.io/name: {{ include "kv-operator.name" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -37,7 +37,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 {{- end }}
 {{- end -}}
 
-{{- /* Metadata of an object of the namespace: (dict "root" $ "suffix" "-x" "labels" dict "annotations" dict). */ -}}
+{{- /* Metadata of a namespaced object. Argument: (dict "root" $ "suffix" "-x" "labels" dict "annotations" dict). */ -}}
 {{- define "kv-operator.metadata" -}}
 name: {{ printf "%s%s" (include "kv-operator.fullname" .root) .suffix | quote }}
 namespace: {{ .namespace | default (include "kv-operator.namespace" .root) | quote }}
@@ -74,8 +74,8 @@ default
 {{- end -}}
 
 {{- /*
-The rules of files/rules.yaml that belong in one place, as JSON: "namespaced" where clusters are, "cluster" what belongs
-to no namespace, "own" what the operator needs in its own namespace.
+Returns the rules in files/rules.yaml for one scope, as JSON: "namespaced" for the watched namespaces, "cluster" for
+cluster-scoped resources, or "own" for the operator's own namespace.
 */ -}}
 {{- define "kv-operator.rules" -}}
 {{- $root := .root -}}

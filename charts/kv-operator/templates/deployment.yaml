@@ -6,10 +6,10 @@ spec:
   replicas: {{ .Values.replicaCount }}
   revisionHistoryLimit: {{ .Values.revisionHistoryLimit }}
   {{- if .Values.config.leaderElection }}
-  # Written out, though nearly Kubernetes' own, so that it is the release's and goes when the other strategy comes.
+  # Set explicitly so that Helm owns rollingUpdate and removes it if the strategy changes to Recreate.
   strategy: { type: RollingUpdate, rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
   {{- else }}
-  # Without an election there must never be two at once.
+  # Without leader election, two operator pods must never run at the same time.
   strategy: { type: Recreate }
   {{- end }}
   selector:
@@ -29,7 +29,7 @@ spec:
         {{- end }}
     spec:
       serviceAccountName: {{ include "kv-operator.serviceAccountName" . | quote }}
-      # Only the operator's container gets a token, by the volume below.
+      # Only the operator's container gets a token, through the projected volume below.
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
@@ -57,7 +57,7 @@ spec:
             - --lease-namespace={{ include "kv-operator.namespace" . }}
             - --image-repository={{ with .Values.members.registry }}{{ . }}/{{ end }}{{ .Values.members.repository }}
             - --default-version={{ .Values.members.defaultVersion | default .Chart.AppVersion }}
-            {{- /* Of the member, so it is not for Kubernetes to fill in here. */}}
+            {{- /* Escaped, because $(POD_IP) must expand in the member's pod, not in this one. */}}
             - --member-address={{ .Values.members.listenAddress | replace "$(" "$$(" }}
             - --cluster-domain={{ .Values.config.clusterDomain }}
             - --workers={{ .Values.config.workers }}
@@ -76,7 +76,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            # The runtime's diagnostics would write a socket, and nobody asks for them.
+            # The .NET diagnostics are not needed and would create a socket file.
             - { name: DOTNET_EnableDiagnostics, value: "0" }
             {{- $given := list }}
             {{- range .Values.extraEnv }}{{ $given = append $given .name }}{{ end }}
@@ -89,7 +89,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: status.hostIP } }
             {{- end }}
             {{- if not (has "OTEL_RESOURCE_ATTRIBUTES" $given) }}
-            # Exports nothing by itself; says whose it is that is exported.
+            # Identifies this pod in exported telemetry. It does not enable the export.
             - name: OTEL_RESOURCE_ATTRIBUTES
               value: service.namespace=$(POD_NAMESPACE),k8s.namespace.name=$(POD_NAMESPACE),k8s.pod.name=$(POD_NAME),k8s.container.name=kv-operator,k8s.node.name=$(NODE_NAME)
             {{- end }}

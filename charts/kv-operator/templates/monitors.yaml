@@ -12,7 +12,7 @@ spec:
   podMetricsEndpoints:
     - port: metrics
       interval: {{ .interval }}
-      # What it says of clusters names the namespace of the cluster, not of the operator.
+      # Cluster metrics must keep the cluster's namespace label instead of getting the operator's.
       honorLabels: true
       {{- with .relabelings }}
       relabelings:
@@ -49,7 +49,7 @@ kind: PodMonitor
 metadata:
   {{- include "kv-operator.metadata" (dict "root" $ "suffix" "-members" "labels" .labels) | nindent 2 }}
 spec:
-  # A job is a cluster and an instance a member, as in what is made for etcd.
+  # The job label names the cluster and the instance label the member, as etcd's dashboards and alerts expect.
   jobLabel: kvoperator.io/cluster
   namespaceSelector:
     {{- with $.Values.watchNamespaces }}

@@ -36,7 +36,7 @@ spec:
         - ipBlock: { cidr: {{ . }} }
         {{- end }}
       {{- end }}
-    # Members of clusters: for clients, for metrics.
+    # The members' client and metrics ports.
     - ports:
         - { port: 2379, protocol: TCP }
         - { port: 2381, protocol: TCP }

@@ -11,7 +11,7 @@
 {{- $global = concat $namespaced $global }}
 {{- end }}
 {{- if $global }}
-{{- /* With the namespace in its name: releases in several namespaces do not take it from each other. */}}
+{{- /* The name includes the namespace, so that releases in different namespaces do not conflict. */}}
 {{- $name := printf "%s-%s" (include "kv-operator.namespace" .) (include "kv-operator.fullname" .) }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -1,5 +1,5 @@
 {{- if eq (int .Values.config.healthPort) (int .Values.config.metricsPort) }}
-{{- fail "config.healthPort and config.metricsPort must differ: they are two ports of one pod" }}
+{{- fail "config.healthPort and config.metricsPort must differ, because the operator pod listens on both. Change one of them." }}
 {{- end }}
 apiVersion: v1
 kind: Service

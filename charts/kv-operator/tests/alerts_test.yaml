@@ -1,5 +1,5 @@
-# When each alert fires, for promtool: beside what is wrong there is always something that is well, and nothing fires
-# before its time. Annotations are left out; the tests look at them by themselves.
+# Unit tests for promtool. Each case pairs a faulty series with a healthy one, and checks that the alert does not fire
+# early. AlertTests checks the annotations separately.
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 tests:
@@ -147,7 +147,7 @@ tests:
     alertname: KvClusterMembersInOneZone
     exp_alerts:
     - exp_labels: { namespace: data, kvcluster: bad, severity: warning }
-# There is one zone alone.
+# A single-zone installation.
 - interval: 1m
   input_series:
   - { series: 'kvcluster_zones{namespace="data",kvcluster="good"}', values: '1x60' }

@@ -209,7 +209,7 @@ public sealed class ChartTests : IDisposable
         string said = await _helm.RunAsync(
             "install", "store", ChartFiles.Cluster, "--dry-run=client", "--set-json", $"spec={spec}");
 
-        Assert.Contains($" reach it as {scheme}://store.default.svc:2379,", said, StringComparison.Ordinal);
+        Assert.Contains($" reach it at {scheme}://store.default.svc:2379,", said, StringComparison.Ordinal);
     }
 
     /// <summary>Variables are never there twice: an API server refuses that.</summary>

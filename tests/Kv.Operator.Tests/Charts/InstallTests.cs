@@ -173,7 +173,7 @@ public sealed partial class InstallTests : IAsyncLifetime
         Assert.Equal(members, await MembersAsync("default"));
         string page = await http.GetStringAsync("/", limit.Token);
         Assert.Contains("""<span class="space">default/</span>demo</h2>""", page, StringComparison.Ordinal);
-        Assert.Contains("This operator leads", page, StringComparison.Ordinal);
+        Assert.Contains("This operator is the leader", page, StringComparison.Ordinal);
         return pod.Text("metadata", "uid")!;
     }
 

@@ -23,13 +23,13 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
 
     /// <summary>What these show has not happened: nothing is wrong. <see cref="StagedAlertTests"/> sees it
     /// happen.</summary>
-    private static readonly string[] EmptyWhileWell = ["What is wrong", "Calls that failed", "What failed to be sent"];
+    private static readonly string[] EmptyWhileWell =
+        ["Degraded clusters by reason", "Failed gRPC requests", "Peer send failures"];
 
     /// <summary>What an etcd that has no operator and no peers cannot say; it counts ranges from 3.6 on.</summary>
     private static readonly string[] EmptyForEtcd =
     [
-        .. EmptyWhileWell, "Clusters", "Round trip between members, p99", "Round trips to peers, p99",
-        "To and from peers", "Ranges",
+        .. EmptyWhileWell, "Clusters", "Peer round-trip time, p99", "Peer traffic", "Range latency",
     ];
 
     private static readonly string[] NotWhileWell =

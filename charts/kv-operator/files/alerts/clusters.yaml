@@ -1,11 +1,13 @@
-# What the operator says of clusters. One rule is one alert; runbooks/NAME.md says what to do.
+# Alerts on the cluster metrics that the operator exports. Each alert has a runbook in runbooks/NAME.md.
 - alert: KvClusterNoQuorum
   expr: max by (namespace, kvcluster) (kvcluster_unavailable{reason!="Forming"}) == 1
   for: 2m
   labels: { severity: critical }
   annotations:
-    summary: "{{ $labels.namespace }}/{{ $labels.kvcluster }} takes no writes: too few members serve."
-    description: No quorum of the voters has served for two minutes. The operator changes no members in this state.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has lost quorum and cannot accept writes."
+    description: >-
+      For 2 minutes, too few voting members have been healthy to form a quorum. The operator does not change the
+      membership in this state. Bring the missing members back.
 - alert: KvClusterMemberDown
   expr: >-
     max by (namespace, kvcluster) (kvcluster_members_healthy)
@@ -13,8 +15,10 @@
   for: 10m
   labels: { severity: warning }
   annotations:
-    summary: "A member of {{ $labels.namespace }}/{{ $labels.kvcluster }} does not serve."
-    description: "{{ $value }} members are healthy, and that is not all, for ten minutes. The operator should have restarted or replaced the other."
+    summary: "A member of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} is down."
+    description: >-
+      At least one member has been unhealthy for 10 minutes (healthy members: {{ $value }}). The operator should have
+      restarted or replaced it by now. Check the member's pod.
 - alert: KvClusterNotReady
   expr: >-
     max by (namespace, kvcluster) (kvcluster_ready) == 0
@@ -22,8 +26,10 @@
   for: 30m
   labels: { severity: warning }
   annotations:
-    summary: "{{ $labels.namespace }}/{{ $labels.kvcluster }} has not been as wanted for half an hour."
-    description: The condition Progressing or Degraded of the cluster says what is waited for.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has not been ready for 30 minutes."
+    description: >-
+      The cluster does not match its spec. Check its Progressing and Degraded conditions to see what the operator is
+      waiting for.
 - alert: KvClusterDegraded
   expr: >-
     max by (namespace, kvcluster, reason)
@@ -31,64 +37,77 @@
   for: 10m
   labels: { severity: warning }
   annotations:
-    summary: "{{ $labels.namespace }}/{{ $labels.kvcluster }} is degraded: {{ $labels.reason }}."
-    description: The operator's README has a line for each reason, with what it means and what to do.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} is degraded: {{ $labels.reason }}."
+    description: >-
+      Read the message of the cluster's Degraded condition, and look up the reason in docs/troubleshooting.md.
 - alert: KvClusterDataLost
   expr: max by (namespace, kvcluster) (kvcluster_degraded{reason="DataLost"}) == 1
   for: 1m
   labels: { severity: critical }
   annotations:
-    summary: "No volume with the data of {{ $labels.namespace }}/{{ $labels.kvcluster }} is left."
-    description: The operator does not start it empty, for that would look like success.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has lost all of its data volumes."
+    description: >-
+      The operator does not restart the cluster empty, because that would hide the data loss. Reattach the volumes or
+      restore a snapshot.
 - alert: KvClusterCorrupt
   expr: max by (namespace, kvcluster) (kvcluster_degraded{reason="Corrupt"}) == 1
   for: 1m
   labels: { severity: critical }
   annotations:
-    summary: "A member of {{ $labels.namespace }}/{{ $labels.kvcluster }} has other data than the rest."
-    description: It cannot be replaced, because too few others serve.
+    summary: "A member of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has data that differs from the other members' data."
+    description: >-
+      The operator cannot replace the corrupt member because too few other members are healthy. Repair those first.
 - alert: KvClusterStoreFull
   expr: max by (namespace, kvcluster) (kvcluster_degraded{reason="StoreFull"}) == 1
   for: 1m
   labels: { severity: critical }
   annotations:
-    summary: "{{ $labels.namespace }}/{{ $labels.kvcluster }} refuses writes: its store is full of live data."
-    description: Compaction and defragmentation have been tried and did not make room.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} rejects writes because its database is full."
+    description: >-
+      Compaction and defragmentation did not free enough space. Delete keys or increase spec.storage.quota.
 - alert: KvClusterRolloutStalled
   expr: max by (namespace, kvcluster) (kvcluster_degraded{reason="RolloutStalled"}) == 1
   for: 1m
   labels: { severity: warning }
   annotations:
-    summary: "New settings of {{ $labels.namespace }}/{{ $labels.kvcluster }} do not work."
-    description: The first member that was given them does not serve. The others keep the old ones and serve.
+    summary: "The rolling update of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has stalled."
+    description: >-
+      The first updated member did not become healthy. The other members keep running with the old settings. Fix or
+      revert the change to the spec.
 - alert: KvClusterSpecInvalid
   expr: max by (namespace, kvcluster) (kvcluster_condition{type="SpecValid"}) == 0
   for: 5m
   labels: { severity: warning }
   annotations:
-    summary: "The specification of {{ $labels.namespace }}/{{ $labels.kvcluster }} cannot be met."
-    description: Nothing is changed until it can; the condition SpecValid names the field.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has an invalid spec."
+    description: >-
+      The operator does not change or repair the cluster until you fix the field named in the SpecValid condition.
 - alert: KvClusterBackupMissing
   expr: max by (namespace, kvcluster, reason) (kvcluster_backup_missing{reason!="NoneYet"}) == 1
   for: 10m
   labels: { severity: warning }
   annotations:
-    summary: "{{ $labels.namespace }}/{{ $labels.kvcluster }} has no recent snapshot: {{ $labels.reason }}."
-    description: Two runs of its schedule have passed without a good snapshot, or the schedule cannot be read.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has no recent snapshot: {{ $labels.reason }}."
+    description: >-
+      Two scheduled runs have passed without a successful snapshot, all successful snapshots were deleted, or the
+      schedule is invalid. Check the BackupReady condition.
 - alert: KvClusterSnapshotFailing
   expr: max by (namespace, kvcluster) (kvcluster_snapshots_failed) > 0
   for: 10m
   labels: { severity: warning }
   annotations:
-    summary: "Snapshots of {{ $labels.namespace }}/{{ $labels.kvcluster }} fail."
-    description: "{{ $value }} have failed since the last good one. The message of the KvSnapshot is the last error."
+    summary: "Snapshots of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} are failing."
+    description: >-
+      Failed snapshots since the last successful one: {{ $value }}. The status of each failed KvSnapshot shows its last
+      error.
 - alert: KvClusterPausedTooLong
   expr: max by (namespace, kvcluster) (kvcluster_condition{type="Paused"}) == 1
   for: 24h
   labels: { severity: info }
   annotations:
-    summary: "{{ $labels.namespace }}/{{ $labels.kvcluster }} has been paused for a day."
-    description: While it is, nothing is repaired.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has been paused for 24 hours."
+    description: >-
+      The operator does not repair a paused cluster. Set spec.paused to false to resume.
 - alert: KvClusterMembersOnOneNode
   expr: >-
     max by (namespace, kvcluster) (kvcluster_nodes) == 1
@@ -96,9 +115,10 @@
   for: 30m
   labels: { severity: warning }
   annotations:
-    summary: "All members of {{ $labels.namespace }}/{{ $labels.kvcluster }} are on one node."
-    description: When that node goes, so does the quorum.
-# Where there is one zone alone nothing is wrong: members of some cluster have to show that there are more.
+    summary: "All members of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} run on the same node."
+    description: >-
+      If that node fails, the cluster becomes unavailable. Spread the members across nodes.
+# To stay quiet in single-zone installations, this fires only if some cluster spanned several zones in the past week.
 - alert: KvClusterMembersInOneZone
   expr: >-
     max by (namespace, kvcluster) (kvcluster_zones) == 1
@@ -107,8 +127,10 @@
   for: 30m
   labels: { severity: warning }
   annotations:
-    summary: "All members of {{ $labels.namespace }}/{{ $labels.kvcluster }} are in one zone."
-    description: When that zone fails, so does the quorum. There are other zones, as other members ran there.
+    summary: "All members of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} run in the same zone."
+    description: >-
+      If that zone fails, the cluster becomes unavailable. Members of this or another cluster ran in other zones in the
+      past week. Spread the members across zones.
 - alert: KvClusterBlocksDrain
   expr: >-
     label_replace(
@@ -119,22 +141,25 @@
   for: 1h
   labels: { severity: warning }
   annotations:
-    summary: "No member of {{ $labels.namespace }}/{{ $labels.kvcluster }} may be evicted, though all serve."
-    description: Whoever drains one of its nodes waits for ever.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} is healthy, but its PodDisruptionBudget allows no evictions."
+    description: >-
+      Draining a node that runs one of its members will hang. If the cluster has two members, scale it to three.
 - alert: KvClusterCertificateExpiring
   expr: min by (namespace, kvcluster) (kvcluster_certificates_expire_timestamp_seconds) - time() < 7 * 86400
   for: 15m
   labels: { severity: warning }
   annotations:
-    summary: "A certificate of {{ $labels.namespace }}/{{ $labels.kvcluster }} ends in {{ $value | humanizeDuration }}."
-    description: It should have been renewed at two thirds of its life.
+    summary: "A certificate of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} expires in {{ $value | humanizeDuration }}."
+    description: >-
+      The certificate should have been renewed after two thirds of its lifetime. Check its issuer.
 - alert: KvClusterCertificateExpiring
   expr: min by (namespace, kvcluster) (kvcluster_certificates_expire_timestamp_seconds) - time() < 86400
   for: 15m
   labels: { severity: critical }
   annotations:
-    summary: "A certificate of {{ $labels.namespace }}/{{ $labels.kvcluster }} ends in {{ $value | humanizeDuration }}."
-    description: Then members do not hear each other, or clients them.
+    summary: "A certificate of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} expires in {{ $value | humanizeDuration }}."
+    description: >-
+      When the certificate expires, peer or client connections will fail. Renew it now.
 - alert: KvClusterVolumeNearFull
   expr: >-
     label_replace(
@@ -144,5 +169,6 @@
   for: 5m
   labels: { severity: warning }
   annotations:
-    summary: "{{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is {{ $value | humanizePercentage }} free."
-    description: A member whose volume is full ends.
+    summary: "Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} has only {{ $value | humanizePercentage }} free space."
+    description: >-
+      If the volume fills up, its member exits. Increase spec.storage.size.

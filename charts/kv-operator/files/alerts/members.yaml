@@ -1,25 +1,29 @@
-# What members say of themselves, under etcd's names: these rules hold for etcd as well. A job is a cluster.
+# Alerts on the members' metrics. They use etcd's metric names and also work for etcd. The job label names the cluster.
 - alert: KvMemberNoLeader
   expr: etcd_server_has_leader == 0
   for: 1m
   labels: { severity: critical }
   annotations:
-    summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} knows no leader."
-    description: It answers neither writes nor linearizable reads.
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has no leader."
+    description: >-
+      The member cannot serve writes or linearizable reads. Check that it can reach its peers and that the cluster has
+      quorum.
 - alert: KvMemberLeaderFlapping
   expr: max by (namespace, job) (increase(etcd_server_leader_changes_seen_total[15m])) >= 4
   for: 5m
   labels: { severity: warning }
   annotations:
-    summary: "{{ $labels.namespace }}/{{ $labels.job }} changed its leader {{ $value | humanize }} times in 15 minutes."
-    description: Each change stops writes for about a second.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.job }} had {{ $value | humanize }} leader changes in 15 minutes."
+    description: >-
+      Each leader change pauses writes for about a second. Check disk latency, network latency and CPU usage.
 - alert: KvMemberProposalsFailing
   expr: sum by (namespace, job) (increase(etcd_server_proposals_failed_total[15m])) > 5
   for: 5m
   labels: { severity: warning }
   annotations:
-    summary: "{{ $value | humanize }} writes to {{ $labels.namespace }}/{{ $labels.job }} failed in 15 minutes."
-    description: There was no quorum for them, or no leader.
+    summary: "{{ $value | humanize }} Raft proposals failed in cluster {{ $labels.namespace }}/{{ $labels.job }} in 15 minutes."
+    description: >-
+      Writes failed because the cluster had no leader or no quorum. Check for leader changes and unhealthy members.
 - alert: KvMemberLagging
   expr: >-
     max by (namespace, job) (etcd_server_proposals_committed_total)
@@ -27,36 +31,44 @@
   for: 5m
   labels: { severity: warning }
   annotations:
-    summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is {{ $value | humanize }} entries behind."
-    description: Its serializable reads are old, and the cluster can spare no other member.
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is {{ $value | humanize }} log entries behind."
+    description: >-
+      Serializable reads from this member are stale, and the cluster may not tolerate another member failing. Check the
+      member's disk, CPU and network.
 - alert: KvMemberLearnerStuck
   expr: etcd_server_is_learner == 1
   for: 45m
   labels: { severity: warning }
   annotations:
-    summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has been a learner for 45 minutes."
-    description: It does not catch up with the others, or nobody gives it its vote.
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has been a learner for 45 minutes."
+    description: >-
+      Either the learner cannot catch up with the leader, or the operator is not promoting it. Check the logs of both
+      the member and the operator.
 - alert: KvMemberAlarm
   expr: max by (namespace, job, alarm_type) (etcd_debugging_server_alarms) > 0
   for: 1m
   labels: { severity: critical }
   annotations:
-    summary: "{{ $labels.namespace }}/{{ $labels.job }} has raised the alarm {{ $labels.alarm_type }}."
-    description: With NOSPACE writes are refused; with CORRUPT everything is.
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.job }} has an active {{ $labels.alarm_type }} alarm."
+    description: >-
+      A NOSPACE alarm makes the cluster reject writes. A CORRUPT alarm makes it reject reads as well. Check the
+      KvCluster's conditions to see whether the operator can clear the alarm.
 - alert: KvMemberStoreNearQuota
   expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
   for: 10m
   labels: { severity: warning }
   annotations:
-    summary: "The store of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is {{ $value | humanizePercentage }} of its quota."
-    description: When it reaches it writes are refused.
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is using {{ $value | humanizePercentage }} of its storage quota."
+    description: >-
+      When the database reaches the quota, writes are rejected. Free up space or increase spec.storage.quota.
 - alert: KvMemberStoreNearQuota
   expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.9
   for: 10m
   labels: { severity: critical }
   annotations:
-    summary: "The store of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is {{ $value | humanizePercentage }} of its quota."
-    description: When it reaches it writes are refused.
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is using {{ $value | humanizePercentage }} of its storage quota."
+    description: >-
+      When the database reaches the quota, writes are rejected. Free up space or increase spec.storage.quota.
 - alert: KvMemberFragmented
   expr: >-
     etcd_mvcc_db_total_size_in_use_in_bytes / etcd_mvcc_db_total_size_in_bytes < 0.5
@@ -64,8 +76,9 @@
   for: 1h
   labels: { severity: warning }
   annotations:
-    summary: "Only {{ $value | humanizePercentage }} of the store of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is in use."
-    description: Defragmentation would shorten it.
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is using only {{ $value | humanizePercentage }} of its database file."
+    description: >-
+      Defragmentation would shrink the file. Check why the operator has not defragmented this member.
 - alert: KvMemberSlowFsync
   expr: >-
     histogram_quantile(0.99,
@@ -73,8 +86,9 @@
   for: 10m
   labels: { severity: warning }
   annotations:
-    summary: "The disk of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} takes {{ $value | humanizeDuration }} for a sync of the log."
-    description: Every write waits for it, and heartbeats behind it.
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has a p99 WAL fsync latency of {{ $value | humanizeDuration }}."
+    description: >-
+      Slow fsyncs delay every write and can delay heartbeats. Move the member to a faster volume.
 - alert: KvMemberSlowCommit
   expr: >-
     histogram_quantile(0.99,
@@ -82,8 +96,9 @@
   for: 10m
   labels: { severity: warning }
   annotations:
-    summary: "The disk of {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} takes {{ $value | humanizeDuration }} for a commit of the store."
-    description: Entries wait to be applied.
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has a p99 backend commit latency of {{ $value | humanizeDuration }}."
+    description: >-
+      Slow database commits delay applying log entries. Move the member to a faster volume.
 - alert: KvMemberSlowPeer
   expr: >-
     histogram_quantile(0.99,
@@ -91,12 +106,15 @@
   for: 10m
   labels: { severity: warning }
   annotations:
-    summary: "A message to the member {{ $labels.To }} of {{ $labels.namespace }}/{{ $labels.job }} and back takes {{ $value | humanizeDuration }}."
-    description: Beyond a tenth of the election timeout leaders change for no other reason.
+    summary: "The p99 round-trip time to member {{ $labels.To }} of {{ $labels.namespace }}/{{ $labels.job }} is {{ $value | humanizeDuration }}."
+    description: >-
+      Round trips longer than a tenth of the election timeout can cause unnecessary leader changes. Check the network
+      between the members.
 - alert: KvMemberManyFiles
   expr: os_fd_used / os_fd_limit > 0.8
   for: 10m
   labels: { severity: warning }
   annotations:
-    summary: "{{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has {{ $value | humanizePercentage }} of the files open that it may."
-    description: With all of them it takes no more connections.
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is using {{ $value | humanizePercentage }} of its file descriptor limit."
+    description: >-
+      At the limit, the member cannot accept new connections. Look for a client that leaks connections.

@@ -41,7 +41,7 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: "A replicated key-value store that speaks etcd's protocols."
+        description: A replicated, etcd-compatible key-value store.
         type: object
         required:
         - spec
@@ -56,17 +56,17 @@ spec:
             type: object
             properties:
               bootstrap:
-                description: What the cluster begins with, if not with nothing.
+                description: "Source of the cluster's initial data: a snapshot or a running etcd cluster. If unset, the cluster starts empty. Cannot be added or removed later."
                 type: object
                 properties:
                   fromEtcd:
-                    description: "A running etcd cluster that is taken over: our members join it, and in the end its own leave."
+                    description: Adopts a running etcd cluster. The new members join it, and its original members are removed after you set finalize to true.
                     type: object
                     required:
                     - endpoints
                     properties:
                       endpoints:
-                        description: URLs for clients of its members; best of all of them.
+                        description: Client URLs of the etcd cluster to adopt. List all of its members if possible.
                         type: array
                         maxItems: 9
                         items:
@@ -74,56 +74,56 @@ spec:
                           maxLength: 512
                           pattern: "^https?://[^/\\s]+$"
                       finalize:
-                        description: Whether its own members leave once as many of ours are in as are wanted.
+                        description: If true, the operator removes the original etcd members once all the new members have joined. Move your clients to the new Service first.
                         type: boolean
                         default: false
                       tlsSecret:
-                        description: Secret with ca.crt, and with tls.crt and tls.key if certificates of clients are asked for.
+                        description: Name of the Secret that the operator uses to connect to etcd over TLS. It must contain ca.crt, plus tls.crt and tls.key if etcd requires client certificates.
                         type: string
                         minLength: 1
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                     x-kubernetes-validations:
-                    - message: give at least one of spec.bootstrap.fromEtcd.endpoints
+                    - message: spec.bootstrap.fromEtcd.endpoints must contain at least one URL
                       rule: size(self.endpoints) > 0
                   fromSnapshot:
-                    description: A snapshot that the cluster begins with.
+                    description: Restores the new cluster from a snapshot. Cannot be changed later.
                     type: object
                     properties:
                       bumpRevision:
-                        description: "By how much the revision is raised, so that clients which saw more than the snapshot holds do not travel back in time: all before counts as compacted. 0 leaves it as it is."
+                        description: "Amount added to the snapshot's revision, so that clients never see the revision go backwards after the restore. All earlier revisions are marked as compacted. 0 keeps the snapshot's revision."
                         type: integer
                         format: int64
                         default: 1000000000
                         minimum: 0
                         maximum: 1000000000000
                       location:
-                        description: Where a snapshot file is that no KvSnapshot tells of, such as one saved with etcdctl.
+                        description: Location of a snapshot file that has no KvSnapshot object, such as one saved with etcdctl. Set either name or location.
                         type: object
                         properties:
                           persistentVolumeClaim:
-                            description: A file in a volume of the same namespace; it is only read.
+                            description: "Reads the snapshot from a PersistentVolumeClaim in the cluster's namespace. The file is not modified."
                             type: object
                             required:
                             - claimName
                             - path
                             properties:
                               claimName:
-                                description: The claim, in the namespace of the cluster.
+                                description: "Name of the PersistentVolumeClaim, in the cluster's namespace."
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                               path:
-                                description: The snapshot file in the volume.
+                                description: Path of the snapshot file, relative to the root of the volume.
                                 type: string
                                 minLength: 1
                                 maxLength: 512
                             x-kubernetes-validations:
-                            - message: "path is that of a file below the root of the volume: without / at its head or .."
+                            - message: "location.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
                               rule: "!self.path.matches('(^/|(^|/)[.][.](/|$))')"
                           s3:
-                            description: An object in a store that speaks the protocol of S3.
+                            description: Reads the snapshot from S3 or an S3-compatible object store.
                             type: object
                             required:
                             - bucket
@@ -131,62 +131,62 @@ spec:
                             - key
                             properties:
                               bucket:
-                                description: The bucket, which has to be there.
+                                description: Name of the bucket. The bucket must already exist.
                                 type: string
                                 minLength: 3
                                 maxLength: 63
                                 pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                               credentialsSecret:
-                                description: Secret with accessKeyId and secretAccessKey.
+                                description: Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                               endpoint:
-                                description: URL of the service, if it is not that of AWS.
+                                description: URL of the S3-compatible service. Leave unset for AWS S3.
                                 type: string
                                 minLength: 1
                                 maxLength: 512
                                 pattern: "^https?://[^/\\s]+/?$"
                               key:
-                                description: Key of the snapshot in the bucket.
+                                description: Object key of the snapshot in the bucket.
                                 type: string
                                 minLength: 1
                                 maxLength: 1024
                               region:
-                                description: Region that requests are signed for, if the service asks for one.
+                                description: Region used to sign requests. Defaults to us-east-1.
                                 type: string
                                 minLength: 1
                                 maxLength: 64
                         x-kubernetes-validations:
-                        - message: give exactly one of location.persistentVolumeClaim and location.s3
+                        - message: set exactly one of location.persistentVolumeClaim and location.s3
                           rule: "has(self.persistentVolumeClaim) != has(self.s3)"
                       name:
-                        description: A KvSnapshot in the same namespace.
+                        description: "Name of the KvSnapshot to restore, in the cluster's namespace. Set either name or location."
                         type: string
                         minLength: 1
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                     x-kubernetes-validations:
-                    - message: give exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location
+                    - message: set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location
                       rule: "has(self.name) != has(self.location)"
                 x-kubernetes-validations:
-                - message: "give exactly one source in spec.bootstrap: fromSnapshot or fromEtcd"
+                - message: "set exactly one source in spec.bootstrap: fromSnapshot or fromEtcd"
                   rule: "has(self.fromSnapshot) != has(self.fromEtcd)"
-                - message: "spec.bootstrap.fromSnapshot cannot be changed: a cluster begins once"
+                - message: "spec.bootstrap.fromSnapshot cannot be changed: it is used only when the cluster is created"
                   rule: "has(self.fromSnapshot) == has(oldSelf.fromSnapshot) && (!has(self.fromSnapshot) || self.fromSnapshot == oldSelf.fromSnapshot)"
               clientService:
-                description: The Service for clients.
+                description: Settings of the Service that clients connect to. The Service has the same name as the cluster.
                 type: object
                 properties:
                   annotations:
-                    description: Annotations of the Service, as load balancers ask for.
+                    description: Annotations to add to the client Service, for example to configure a load balancer.
                     type: object
                     maxProperties: 32
                     additionalProperties:
                       type: string
                   type:
-                    description: Type of the Service.
+                    description: Type of the client Service.
                     type: string
                     default: ClusterIP
                     enum:
@@ -194,53 +194,53 @@ spec:
                     - NodePort
                     - LoadBalancer
               compaction:
-                description: When history is given up.
+                description: Automatic compaction of key history. Set either keepMinutes or keepRevisions. If unset, history is kept until a client compacts it or the database reaches its quota.
                 type: object
                 properties:
                   keepMinutes:
-                    description: Minutes of history that are kept.
+                    description: Minutes of key history to keep. Older revisions are compacted.
                     type: integer
                     format: int32
                     minimum: 1
                     maximum: 5256000
                   keepRevisions:
-                    description: Revisions that are kept.
+                    description: Number of recent revisions to keep. Older revisions are compacted.
                     type: integer
                     format: int32
                     minimum: 1
                     maximum: 1000000000
                 x-kubernetes-validations:
-                - message: give either spec.compaction.keepMinutes or spec.compaction.keepRevisions
+                - message: set exactly one of spec.compaction.keepMinutes and spec.compaction.keepRevisions
                   rule: "has(self.keepMinutes) != has(self.keepRevisions)"
               defragmentation:
-                description: When stores are shortened.
+                description: "Automatic defragmentation, which shrinks the members' database files. Enabled by default."
                 type: object
                 properties:
                   enabled:
-                    description: Whether stores are shortened when they hold much that is free.
+                    description: If true, the operator defragments a member when the unused space in its database reaches the threshold.
                     type: boolean
                     default: true
                   threshold:
-                    description: Free bytes in a store from which on it is shortened, as 512Mi.
+                    description: "Amount of unused space in a member's database that triggers defragmentation, such as 512Mi."
                     type: string
                     default: "512Mi"
                     minLength: 1
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
               disruption:
-                description: How many members may be moved away at once by whoever drains nodes.
+                description: Settings of the PodDisruptionBudget that limits how many members a node drain can evict at once.
                 type: object
                 properties:
                   allowSingleMemberEviction:
-                    description: "Whether the only member of a cluster of one may be moved away: downtime, but no loss."
+                    description: If true, the pod of a single-member cluster can be evicted. Eviction causes downtime but no data loss.
                     type: boolean
                     default: true
                   enabled:
-                    description: Whether a PodDisruptionBudget keeps a quorum.
+                    description: If true, the operator creates a PodDisruptionBudget that blocks evictions that would break quorum.
                     type: boolean
                     default: true
               env:
-                description: Variables of OpenTelemetry, which make nodes export metrics and traces; a change restarts members.
+                description: OpenTelemetry environment variables that make the members export metrics and traces. Changing them restarts the members one at a time.
                 type: array
                 maxItems: 32
                 items:
@@ -249,58 +249,58 @@ spec:
                   - name
                   properties:
                     name:
-                      description: Name of the variable, as OTEL_EXPORTER_OTLP_ENDPOINT.
+                      description: Name of the variable, such as OTEL_EXPORTER_OTLP_ENDPOINT. Must start with OTEL_.
                       type: string
                       minLength: 6
                       maxLength: 128
                       pattern: "^OTEL_[A-Z0-9_]+$"
                     value:
-                      description: "Its value. $(NODE_NAME), $(HOST_IP) and $(POD_IP) stand for where the member runs."
+                      description: "Value of the variable. $(NODE_NAME), $(HOST_IP) and $(POD_IP) expand to the member's node name, node IP and pod IP."
                       type: string
                       maxLength: 4096
                     valueFrom:
-                      description: Where its value comes from, for what must not be told.
+                      description: Reads the value from a Secret. Use this instead of value for credentials.
                       type: object
                       required:
                       - secretKeyRef
                       properties:
                         secretKeyRef:
-                          description: A key of a Secret.
+                          description: The Secret and key that hold the value.
                           type: object
                           required:
                           - key
                           - name
                           properties:
                             key:
-                              description: The key in it.
+                              description: Key in the Secret that holds the value.
                               type: string
                               minLength: 1
                               maxLength: 253
                               pattern: "^[-._a-zA-Z0-9]+$"
                             name:
-                              description: The Secret, in the namespace of the cluster. Members that run do not see when it changes.
+                              description: "Name of the Secret, in the cluster's namespace. Members see changes to the Secret only after a restart."
                               type: string
                               minLength: 1
                               maxLength: 253
                               pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   x-kubernetes-validations:
-                  - message: give exactly one of value and valueFrom for each variable of spec.env
+                  - message: set exactly one of value and valueFrom for each variable in spec.env
                     rule: "has(self.value) != has(self.valueFrom)"
-                  - message: "spec.env: OTLP is carried by grpc or http/protobuf"
+                  - message: "spec.env: the OTLP protocol must be grpc or http/protobuf"
                     rule: "!has(self.value) || !self.name.endsWith('_PROTOCOL') || self.value in ['', 'grpc', 'http/protobuf']"
-                  - message: "spec.env: an endpoint is a URL of http or https, as http://collector.observability:4317"
+                  - message: "spec.env: an endpoint must be an http or https URL, such as http://collector.observability:4317"
                     rule: "!has(self.value) || !self.name.endsWith('_ENDPOINT') || self.value.matches('^(https?://.+)?$')"
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
               image:
-                description: Image of the node, in full, instead of a version.
+                description: Full reference of the kv-node image. Cannot be combined with version.
                 type: string
                 minLength: 1
                 maxLength: 512
                 pattern: "^\\S+$"
               imagePullPolicy:
-                description: When the image is fetched.
+                description: Pull policy for the kv-node image.
                 type: string
                 default: IfNotPresent
                 enum:
@@ -308,7 +308,7 @@ spec:
                 - Always
                 - Never
               imagePullSecrets:
-                description: Secrets to fetch the image with.
+                description: Secrets used to pull the kv-node image.
                 type: array
                 maxItems: 8
                 items:
@@ -317,36 +317,36 @@ spec:
                     name:
                       type: string
               networkPolicy:
-                description: Who may connect to the members.
+                description: Settings of the NetworkPolicy that restricts connections to the members.
                 type: object
                 properties:
                   enabled:
-                    description: Whether only members reach the ports of members, and clients only theirs.
+                    description: "If true, the operator creates a NetworkPolicy that lets only this cluster's members reach the peer port. The client and metrics ports stay open to all sources."
                     type: boolean
                     default: false
               options:
-                description: Settings of the nodes. Changing one restarts the members, one at a time.
+                description: Tuning options for kv-node. Changing an option restarts the members one at a time.
                 type: object
                 properties:
                   electionTimeoutMilliseconds:
-                    description: Milliseconds without a heartbeat until another leader is elected.
+                    description: How long a follower waits for a heartbeat before it starts an election, in milliseconds (--election-timeout). Must be at least 5 times the heartbeat interval.
                     type: integer
                     format: int32
                     default: 1000
                     minimum: 50
                     maximum: 50000
                   extensiveMetrics:
-                    description: Whether every call is timed.
+                    description: If true, members also export latency histograms for all gRPC calls (--metrics=extensive).
                     type: boolean
                   heartbeatIntervalMilliseconds:
-                    description: Milliseconds between heartbeats of the leader.
+                    description: "Interval between the leader's heartbeats, in milliseconds (--heartbeat-interval)."
                     type: integer
                     format: int32
                     default: 100
                     minimum: 10
                     maximum: 10000
                   logLevel:
-                    description: Log entries of this level and above.
+                    description: Minimum severity of the messages that members log (--log-level).
                     type: string
                     enum:
                     - Debug
@@ -354,25 +354,25 @@ spec:
                     - Warn
                     - Error
                   maxConcurrentStreams:
-                    description: Most calls at a time on one connection of a client.
+                    description: Maximum number of concurrent streams per client connection (--max-concurrent-streams).
                     type: integer
                     format: int32
                     minimum: 1
                     maximum: 2147483647
                   maxRequestBytes:
-                    description: Largest request, in bytes.
+                    description: Maximum size of a client request, in bytes (--max-request-bytes).
                     type: integer
                     format: int32
                     minimum: 1024
                     maximum: 104857600
                   maxTxnOps:
-                    description: Most operations in one transaction.
+                    description: Maximum number of operations in a transaction (--max-txn-ops).
                     type: integer
                     format: int32
                     minimum: 1
                     maximum: 100000
                   snapshotCount:
-                    description: Applied entries after which the log is shortened.
+                    description: Number of applied entries after which a member takes a Raft snapshot and truncates its log (--snapshot-count).
                     type: integer
                     format: int32
                     minimum: 100
@@ -381,33 +381,33 @@ spec:
                 - message: spec.options.electionTimeoutMilliseconds must be at least 5 times heartbeatIntervalMilliseconds
                   rule: self.electionTimeoutMilliseconds >= 5 * self.heartbeatIntervalMilliseconds
               paused:
-                description: While true, nothing is changed but the status.
+                description: If true, the operator stops changing and repairing the cluster and only updates its status.
                 type: boolean
               podMetadata:
-                description: Labels and annotations that pods get besides their own.
+                description: Extra labels and annotations for the member pods.
                 type: object
                 properties:
                   annotations:
-                    description: "Annotations of pods, besides the operator's."
+                    description: Annotations to add to the member pods, in addition to those the operator sets.
                     type: object
                     maxProperties: 32
                     additionalProperties:
                       type: string
                   labels:
-                    description: "Labels of pods, besides the operator's."
+                    description: Labels to add to the member pods, in addition to those the operator sets.
                     type: object
                     maxProperties: 32
                     additionalProperties:
                       type: string
               replicas:
-                description: "Voting members. Odd numbers are best: four members survive no more failures than three."
+                description: "Number of voting members. Use an odd number: four members tolerate no more failures than three."
                 type: integer
                 format: int32
                 default: 3
                 minimum: 1
                 maximum: 9
               resources:
-                description: CPU and memory of a node.
+                description: CPU and memory requests and limits of each member.
                 type: object
                 properties:
                   claims:
@@ -430,21 +430,21 @@ spec:
                       pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$"
                       x-kubernetes-int-or-string: true
               scheduling:
-                description: Where members run.
+                description: Controls which nodes and zones the member pods run in.
                 type: object
                 properties:
                   affinity:
-                    description: Affinity instead of the one that nodeSpread stands for.
+                    description: Affinity of the member pods, as in a pod spec. If set, nodeSpread is ignored.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   nodeSelector:
-                    description: Labels that nodes must have.
+                    description: Node selector of the member pods.
                     type: object
                     maxProperties: 32
                     additionalProperties:
                       type: string
                   nodeSpread:
-                    description: Whether members must, should or need not run on different nodes.
+                    description: Places members on different nodes. Required enforces this, Preferred does it where possible, and Off disables it.
                     type: string
                     default: Preferred
                     enum:
@@ -452,19 +452,19 @@ spec:
                     - Required
                     - "Off"
                   priorityClassName:
-                    description: Priority class of the pods.
+                    description: Name of the PriorityClass of the member pods.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   serviceAccountName:
-                    description: Service account of the pods; members do not speak to the API, so the default one does.
+                    description: Name of the ServiceAccount of the member pods. Members do not call the Kubernetes API, so the default account is enough.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   tolerations:
-                    description: Taints of nodes that members put up with.
+                    description: Tolerations of the member pods.
                     type: array
                     maxItems: 32
                     items:
@@ -482,7 +482,7 @@ spec:
                         value:
                           type: string
                   zoneSpread:
-                    description: Whether members must, should or need not be spread evenly over zones.
+                    description: Spreads members evenly across zones. Required enforces this, Preferred does it where possible, and Off disables it.
                     type: string
                     default: Preferred
                     enum:
@@ -490,119 +490,119 @@ spec:
                     - Required
                     - "Off"
               snapshots:
-                description: Snapshots by a schedule.
+                description: Takes snapshots on a schedule. Each run creates a KvSnapshot.
                 type: object
                 required:
                 - destination
                 - schedule
                 properties:
                   deadline:
-                    description: How long one snapshot may take, as 90m, 2h or 1d; 1h if empty.
+                    description: Time limit for each snapshot, such as 90m, 2h or 1d. Defaults to 1h.
                     type: string
                     minLength: 2
                     maxLength: 8
                     pattern: "^[1-9][0-9]{0,5}[mhdw]$"
                   destination:
-                    description: Where snapshots are kept.
+                    description: Where to store scheduled snapshots. Set either persistentVolumeClaim or s3.
                     type: object
                     properties:
                       persistentVolumeClaim:
-                        description: A folder in the volume of a claim.
+                        description: Stores snapshots in a directory on a PersistentVolumeClaim.
                         type: object
                         required:
                         - claimName
                         properties:
                           claimName:
-                            description: The claim, in the namespace of the KvSnapshot.
+                            description: Name of the PersistentVolumeClaim, in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                           path:
-                            description: Folder in the volume.
+                            description: Directory for snapshots, relative to the root of the volume. Each file is stored as PATH/CLUSTER/SNAPSHOT.db.
                             type: string
                             maxLength: 512
                         x-kubernetes-validations:
-                        - message: "spec.destination.persistentVolumeClaim.path is a folder below that of the volume: without / at its head or .."
+                        - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
                           rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
                       s3:
-                        description: A bucket of a service that speaks S3.
+                        description: Stores snapshots in S3 or an S3-compatible object store.
                         type: object
                         required:
                         - bucket
                         - credentialsSecret
                         properties:
                           bucket:
-                            description: The bucket, which has to be there.
+                            description: Name of the bucket. The bucket must already exist.
                             type: string
                             minLength: 3
                             maxLength: 63
                             pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                           credentialsSecret:
-                            description: Secret with accessKeyId and secretAccessKey.
+                            description: Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey.
                             type: string
                             minLength: 1
                             maxLength: 253
                             pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                           endpoint:
-                            description: URL of the service, if it is not that of AWS.
+                            description: URL of the S3-compatible service. Leave unset for AWS S3.
                             type: string
                             minLength: 1
                             maxLength: 512
                             pattern: "^https?://[^/\\s]+/?$"
                           prefix:
-                            description: What keys begin with.
+                            description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
                             type: string
                             maxLength: 512
                           region:
-                            description: Region that requests are signed for, if the service asks for one.
+                            description: Region used to sign requests. Defaults to us-east-1.
                             type: string
                             minLength: 1
                             maxLength: 64
                     x-kubernetes-validations:
-                    - message: give exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3
+                    - message: set exactly one of destination.persistentVolumeClaim and destination.s3
                       rule: "has(self.persistentVolumeClaim) != has(self.s3)"
                   immediate:
-                    description: Whether the first snapshot is taken at once.
+                    description: If true, the first snapshot is taken immediately instead of at the first scheduled time.
                     type: boolean
                   retention:
-                    description: How long snapshots of the schedule are kept; for ever if empty.
+                    description: How long to keep scheduled snapshots. A successful snapshot is deleted once neither keepLast nor keepFor covers it, but the newest is always kept. If unset, they are kept forever.
                     type: object
                     properties:
                       keepFor:
-                        description: For how long they are kept at least, as 12h, 30d or 4w.
+                        description: Keep each successful snapshot for at least this long, such as 12h, 30d or 4w.
                         type: string
                         minLength: 2
                         maxLength: 8
                         pattern: "^[1-9][0-9]{0,5}[mhdw]$"
                       keepLast:
-                        description: How many good ones are kept at least.
+                        description: Keep at least this many of the most recent successful snapshots.
                         type: integer
                         format: int32
                         minimum: 1
                         maximum: 1000
                     x-kubernetes-validations:
-                    - message: give spec.snapshots.retention.keepLast or spec.snapshots.retention.keepFor, or both
+                    - message: set spec.snapshots.retention.keepLast or spec.snapshots.retention.keepFor, or both
                       rule: "has(self.keepLast) || has(self.keepFor)"
                   schedule:
-                    description: "When snapshots are taken, as cron has it: minute, hour, day, month, day of the week."
+                    description: "When to take snapshots, in cron format: minute, hour, day of month, month, day of week."
                     type: string
                     minLength: 9
                     maxLength: 100
                   suspend:
-                    description: While true, no snapshot is taken; what was missed meanwhile is made good by one.
+                    description: If true, no scheduled snapshots are taken. If runs were missed, one snapshot is taken when the schedule resumes.
                     type: boolean
                   timeZone:
-                    description: Whose clock counts, as Europe/Berlin; UTC if empty.
+                    description: Time zone of the schedule, such as Europe/Berlin. Defaults to UTC.
                     type: string
                     minLength: 1
                     maxLength: 64
                     pattern: "^[A-Za-z][-A-Za-z0-9_+/]*$"
                 x-kubernetes-validations:
-                - message: "spec.snapshots.schedule has five fields: minute, hour, day of the month, month, day of the week, as '0 3 * * *'"
+                - message: "spec.snapshots.schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as '0 3 * * *'"
                   rule: "self.schedule.matches('^ *([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?(,([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?)* +([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?(,([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|1[0-2]|[A-Za-z]{3})(-(0?[1-9]|1[0-2]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|1[0-2]|[A-Za-z]{3})(-(0?[1-9]|1[0-2]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?)* +([*]|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?(,([*]|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?)* *$')"
               storage:
-                description: Volumes of the members.
+                description: Persistent storage. Each member gets its own PersistentVolumeClaim.
                 type: object
                 default:
                   size: "1Gi"
@@ -611,60 +611,60 @@ spec:
                     whenDeleted: Retain
                 properties:
                   quota:
-                    description: Size of a store at which writes are refused, as 2Gi. By default 3/4 of the volume, 8Gi at most.
+                    description: Database size at which the cluster starts to reject writes, such as 2Gi. Defaults to 75% of the volume size, up to 8Gi.
                     type: string
                     minLength: 1
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
                   retention:
-                    description: What becomes of volumes that are not needed any more.
+                    description: Whether to delete or keep PersistentVolumeClaims that are no longer needed.
                     type: object
                     default:
                       whenScaled: Delete
                       whenDeleted: Retain
                     properties:
                       whenDeleted:
-                        description: The volumes of a cluster that is deleted.
+                        description: Whether to delete or keep the PersistentVolumeClaims when the KvCluster is deleted.
                         type: string
                         default: Retain
                         enum:
                         - Delete
                         - Retain
                       whenScaled:
-                        description: The volume of a member that leaves because fewer are wanted.
+                        description: "Whether to delete or keep a member's PersistentVolumeClaim when a scale-down removes the member."
                         type: string
                         default: Delete
                         enum:
                         - Delete
                         - Retain
                   size:
-                    description: Size of the volume of a member, as 10Gi. It may grow later.
+                    description: "Size of each member's volume, such as 10Gi. You can increase it later if the StorageClass allows volume expansion."
                     type: string
                     default: "1Gi"
                     minLength: 1
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
                   storageClassName:
-                    description: Storage class of the volumes; the default class if empty.
+                    description: StorageClass of the volumes. If unset, the default StorageClass is used. Cannot be changed later.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                 x-kubernetes-validations:
-                - message: "spec.storage.storageClassName cannot be changed: volumes do not move between classes"
+                - message: "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass"
                   rule: "has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)"
                 - message: spec.storage.quota cannot be larger than spec.storage.size
                   rule: "!has(self.quota) || quantity(self.quota).compareTo(quantity(self.size)) <= 0"
               tls:
-                description: Encryption and certificates.
+                description: TLS for client and peer connections. If unset, traffic is not encrypted. TLS cannot be turned on or off for an existing cluster.
                 type: object
                 properties:
                   client:
-                    description: Certificates that clients see.
+                    description: "Enables TLS for client connections. Set it to {} to use certificates issued by the operator."
                     type: object
                     properties:
                       extraNames:
-                        description: Host names and addresses that the certificates are also for.
+                        description: Extra DNS names and IP addresses to include in the server certificate.
                         type: array
                         maxItems: 32
                         items:
@@ -672,7 +672,7 @@ spec:
                           maxLength: 253
                           pattern: "^((\\*\\.)?[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?(\\.[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?)*|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$"
                       issuer:
-                        description: "Who issues the certificates: the operator's own authority, a Secret of yours, or cert-manager."
+                        description: "Source of the certificates: the operator's own CA (Operator), a Secret that you provide (Secret), or cert-manager (CertManager)."
                         type: string
                         default: Operator
                         enum:
@@ -680,40 +680,40 @@ spec:
                         - Secret
                         - CertManager
                       issuerRef:
-                        description: Issuer of cert-manager, if that is the issuer.
+                        description: The cert-manager issuer that signs the certificates. Required if issuer is CertManager.
                         type: object
                         required:
                         - name
                         properties:
                           kind:
-                            description: Whether the issuer is of the namespace or of the whole Kubernetes.
+                            description: "Kind of the issuer: Issuer (in the same namespace) or ClusterIssuer (cluster-wide)."
                             type: string
                             default: Issuer
                             enum:
                             - Issuer
                             - ClusterIssuer
                           name:
-                            description: Name of the issuer.
+                            description: Name of the cert-manager Issuer or ClusterIssuer.
                             type: string
                             minLength: 1
                             maxLength: 253
                             pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                       requireClientCertificate:
-                        description: Whether clients have to show a certificate of the same authority.
+                        description: If true, clients must present a certificate signed by the same CA as the server certificate.
                         type: boolean
                         default: false
                       secretName:
-                        description: Secret with tls.crt, tls.key and ca.crt, if that is the issuer.
+                        description: Name of a Secret with tls.crt, tls.key and ca.crt. Required if issuer is Secret.
                         type: string
                         minLength: 1
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   peer:
-                    description: Certificates between members; each always has to show one.
+                    description: "Enables mutual TLS between members. Set it to {} to use certificates issued by the operator."
                     type: object
                     properties:
                       issuer:
-                        description: "Who issues the certificates: the operator's own authority, a Secret of yours, or cert-manager."
+                        description: "Source of the certificates: the operator's own CA (Operator), a Secret that you provide (Secret), or cert-manager (CertManager)."
                         type: string
                         default: Operator
                         enum:
@@ -721,26 +721,26 @@ spec:
                         - Secret
                         - CertManager
                       issuerRef:
-                        description: Issuer of cert-manager, if that is the issuer.
+                        description: The cert-manager issuer that signs the certificates. Required if issuer is CertManager.
                         type: object
                         required:
                         - name
                         properties:
                           kind:
-                            description: Whether the issuer is of the namespace or of the whole Kubernetes.
+                            description: "Kind of the issuer: Issuer (in the same namespace) or ClusterIssuer (cluster-wide)."
                             type: string
                             default: Issuer
                             enum:
                             - Issuer
                             - ClusterIssuer
                           name:
-                            description: Name of the issuer.
+                            description: Name of the cert-manager Issuer or ClusterIssuer.
                             type: string
                             minLength: 1
                             maxLength: 253
                             pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                       secretName:
-                        description: Secret with tls.crt, tls.key and ca.crt, if that is the issuer.
+                        description: Name of a Secret with tls.crt, tls.key and ca.crt. Required if issuer is Secret.
                         type: string
                         minLength: 1
                         maxLength: 253
@@ -748,90 +748,90 @@ spec:
                 x-kubernetes-validations:
                 - message: spec.tls.client and spec.tls.peer cannot be added to or removed from an existing cluster
                   rule: "has(self.client) == has(oldSelf.client) && has(self.peer) == has(oldSelf.peer)"
-                - message: spec.tls.client.secretName is needed when spec.tls.client.issuer is Secret
+                - message: spec.tls.client.secretName is required when spec.tls.client.issuer is Secret
                   rule: "!has(self.client) || self.client.issuer != 'Secret' || has(self.client.secretName)"
-                - message: spec.tls.peer.secretName is needed when spec.tls.peer.issuer is Secret
+                - message: spec.tls.peer.secretName is required when spec.tls.peer.issuer is Secret
                   rule: "!has(self.peer) || self.peer.issuer != 'Secret' || has(self.peer.secretName)"
-                - message: spec.tls.client.issuerRef is needed when spec.tls.client.issuer is CertManager
+                - message: spec.tls.client.issuerRef is required when spec.tls.client.issuer is CertManager
                   rule: "!has(self.client) || self.client.issuer != 'CertManager' || has(self.client.issuerRef)"
-                - message: spec.tls.peer.issuerRef is needed when spec.tls.peer.issuer is CertManager
+                - message: spec.tls.peer.issuerRef is required when spec.tls.peer.issuer is CertManager
                   rule: "!has(self.peer) || self.peer.issuer != 'CertManager' || has(self.peer.issuerRef)"
               upgrade:
-                description: What comes before members get another version.
+                description: "Settings of the snapshot that the operator takes before it changes the members' version."
                 type: object
                 properties:
                   destination:
-                    description: Where that snapshot is kept; where those of spec.snapshots are if empty.
+                    description: Where to store the pre-upgrade snapshot. Defaults to spec.snapshots.destination.
                     type: object
                     properties:
                       persistentVolumeClaim:
-                        description: A folder in the volume of a claim.
+                        description: Stores snapshots in a directory on a PersistentVolumeClaim.
                         type: object
                         required:
                         - claimName
                         properties:
                           claimName:
-                            description: The claim, in the namespace of the KvSnapshot.
+                            description: Name of the PersistentVolumeClaim, in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                           path:
-                            description: Folder in the volume.
+                            description: Directory for snapshots, relative to the root of the volume. Each file is stored as PATH/CLUSTER/SNAPSHOT.db.
                             type: string
                             maxLength: 512
                         x-kubernetes-validations:
-                        - message: "spec.destination.persistentVolumeClaim.path is a folder below that of the volume: without / at its head or .."
+                        - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
                           rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
                       s3:
-                        description: A bucket of a service that speaks S3.
+                        description: Stores snapshots in S3 or an S3-compatible object store.
                         type: object
                         required:
                         - bucket
                         - credentialsSecret
                         properties:
                           bucket:
-                            description: The bucket, which has to be there.
+                            description: Name of the bucket. The bucket must already exist.
                             type: string
                             minLength: 3
                             maxLength: 63
                             pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                           credentialsSecret:
-                            description: Secret with accessKeyId and secretAccessKey.
+                            description: Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey.
                             type: string
                             minLength: 1
                             maxLength: 253
                             pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                           endpoint:
-                            description: URL of the service, if it is not that of AWS.
+                            description: URL of the S3-compatible service. Leave unset for AWS S3.
                             type: string
                             minLength: 1
                             maxLength: 512
                             pattern: "^https?://[^/\\s]+/?$"
                           prefix:
-                            description: What keys begin with.
+                            description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
                             type: string
                             maxLength: 512
                           region:
-                            description: Region that requests are signed for, if the service asks for one.
+                            description: Region used to sign requests. Defaults to us-east-1.
                             type: string
                             minLength: 1
                             maxLength: 64
                     x-kubernetes-validations:
-                    - message: give exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3
+                    - message: set exactly one of destination.persistentVolumeClaim and destination.s3
                       rule: "has(self.persistentVolumeClaim) != has(self.s3)"
                   snapshotBefore:
-                    description: Whether a snapshot is taken, and found right, before the first member gets another version.
+                    description: If true, the operator takes and verifies a snapshot before it changes the version of any member. If no destination is set here or in spec.snapshots, the snapshot is skipped.
                     type: boolean
                     default: true
               version:
-                description: "Version of the node; the image is the operator's own for it. Empty for the operator's own version."
+                description: "Version of kv-node to run, used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
                 type: string
                 minLength: 1
                 maxLength: 64
                 pattern: "^[0-9]+\\.[0-9]+\\.[0-9]+([-+][0-9A-Za-z.-]+)?$"
             x-kubernetes-validations:
-            - message: "give either spec.image or spec.version: an image names its own version"
+            - message: "spec.image and spec.version cannot both be set: the image already determines the version"
               rule: "!(has(self.image) && has(self.version))"
             - message: spec.tls cannot be added to or removed from an existing cluster
               rule: has(self.tls) == has(oldSelf.tls)
@@ -841,15 +841,15 @@ spec:
             type: object
             properties:
               adoption:
-                description: How far the etcd cluster of spec.bootstrap.fromEtcd is taken over.
+                description: Progress of adopting the etcd cluster given in spec.bootstrap.fromEtcd.
                 type: object
                 properties:
                   adoptedAt:
-                    description: When nothing was left in the cluster that is not ours; its endpoints are not asked since.
+                    description: Time when the adoption finished, with no original member left. After that, the operator no longer contacts spec.bootstrap.fromEtcd.endpoints.
                     type: string
                     format: date-time
                   foreignMembers:
-                    description: Members that are not ours.
+                    description: Members that the operator does not manage, such as the original etcd members.
                     type: array
                     maxItems: 32
                     items:
@@ -858,37 +858,42 @@ spec:
                       - id
                       properties:
                         healthy:
+                          description: "True if the member passes the operator's health check."
                           type: boolean
                         id:
-                          description: Id, in hexadecimal.
+                          description: Member ID, in hexadecimal.
                           type: string
                         name:
+                          description: "Name of the member in etcd's member list."
                           type: string
                         peerUrl:
+                          description: Peer URL of the member.
                           type: string
                         role:
-                          description: Leader, Voter or Learner.
+                          description: "Raft role of the member: Leader, Voter or Learner."
                           type: string
                         version:
+                          description: Version of etcd that the member reports.
                           type: string
                     x-kubernetes-list-map-keys:
                     - id
                     x-kubernetes-list-type: map
                   phase:
-                    description: Joining, AwaitingFinalize, Finalizing or Adopted.
+                    description: "Phase of the adoption: Joining, AwaitingFinalize, Finalizing or Adopted."
                     type: string
               certificatesExpireAt:
-                description: When the certificates end that end first.
+                description: "Earliest expiry time of the cluster's certificates."
                 type: string
                 format: date-time
               clusterId:
-                description: Id of the cluster, in hexadecimal, once it has formed. Changed by a recovery from a snapshot alone.
+                description: Cluster ID, in hexadecimal. It is set when the cluster forms, and changes only if the cluster is recovered from a snapshot.
                 type: string
               compactedAt:
-                description: When history was last given up because a store was full.
+                description: Time when the operator last compacted the key history because a database was full.
                 type: string
                 format: date-time
               conditions:
+                description: Conditions of the cluster, such as Available, Ready, Progressing and Degraded.
                 type: array
                 maxItems: 32
                 items:
@@ -914,38 +919,42 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               dataVersion:
-                description: Version that the data of the members is of, if they say so.
+                description: Lowest storage version that the members report. Empty if no member has reported one.
                 type: string
               defaultQuota:
-                description: "Quota in bytes where the spec names none: it grows when all volumes have."
+                description: Storage quota in bytes that applies if spec.storage.quota is unset. It increases only after all volumes have been expanded.
                 type: integer
                 format: int64
               image:
-                description: Image of the members; kept when the spec names none, so that a newer operator restarts nobody.
+                description: Image that the members run. If the spec sets neither image nor version, the operator keeps using this image, so a new default version does not restart the members.
                 type: string
               lastRecovery:
-                description: The recovery that was last finished.
+                description: The most recent finished recovery from quorum loss.
                 type: object
                 properties:
                   endedAt:
+                    description: Time when the recovery ended.
                     type: string
                     format: date-time
                   number:
+                    description: "Sequence number of the recovery. The cluster's first recovery is 1."
                     type: integer
                     format: int32
                   outcome:
-                    description: What came of it.
+                    description: Result of the recovery.
                     type: string
                   request:
-                    description: What was asked for, as it was written.
+                    description: Value of the kvoperator.io/recover annotation that requested the recovery.
                     type: string
                   startedAt:
+                    description: Time when the recovery started.
                     type: string
                     format: date-time
               leader:
-                description: Name of the leader.
+                description: Name of the member that is currently the leader.
                 type: string
               members:
+                description: State of each member that the operator manages.
                 type: array
                 maxItems: 32
                 items:
@@ -954,199 +963,213 @@ spec:
                   - name
                   properties:
                     alarms:
-                      description: Alarms raised for it, NoSpace or Corrupt, as far as a member that serves tells of them.
+                      description: Active alarms for this member (NoSpace or Corrupt), as reported by a healthy member.
                       type: array
                       maxItems: 4
                       items:
                         type: string
                     dbSize:
-                      description: "Size of the store in bytes, roughly: it is written when it has changed by more than a tenth."
+                      description: Approximate size of the database file, in bytes. Updated when it changes by more than 10%.
                       type: integer
                       format: int64
                     dbSizeInUse:
-                      description: Bytes of the store in use, as roughly.
+                      description: Approximate number of bytes in use in the database file. Updated when it changes by more than 10%.
                       type: integer
                       format: int64
                     defragmentedAt:
+                      description: Time when the operator last defragmented the member.
                       type: string
                       format: date-time
                     healthy:
+                      description: "True if the member is a voter and passes the operator's health check."
                       type: boolean
                     id:
-                      description: Id, in hexadecimal.
+                      description: Member ID, in hexadecimal.
                       type: string
                     name:
+                      description: Name of the member and of its pod.
                       type: string
                     node:
+                      description: "Kubernetes node that the member's pod runs on."
                       type: string
                     phase:
-                      description: Joining, Ready, Leaving or Replacing.
+                      description: "Lifecycle phase of the member: Joining, Ready, Leaving or Replacing."
                       type: string
                     reason:
-                      description: Why it is in its phase.
+                      description: Why the member entered its current phase.
                       type: string
                     restartedAt:
+                      description: Time when the operator last restarted the member.
                       type: string
                       format: date-time
                     restarts:
-                      description: Restarts by the operator since it last served.
+                      description: Number of times the operator has restarted the member since it was last healthy.
                       type: integer
                       format: int32
                     role:
-                      description: Leader, Voter, Learner or None.
+                      description: "Raft role of the member: Leader, Voter, Learner or None."
                       type: string
                     rolledTo:
-                      description: Template for whose sake it was last restarted while it was well.
+                      description: Hash of the pod template that a rolling update last applied to this member while it was healthy.
                       type: string
                     seed:
+                      description: True if the cluster was bootstrapped from this member.
                       type: boolean
                     silentSince:
-                      description: Since when it does not serve.
+                      description: Time when the member stopped serving requests. Unset while it is healthy.
                       type: string
                       format: date-time
                     since:
-                      description: Since when it is in its phase.
+                      description: Time when the member entered its current phase.
                       type: string
                       format: date-time
                     version:
+                      description: Version that the member last reported.
                       type: string
                     zone:
+                      description: "Zone that the member's pod runs in, if known."
                       type: string
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
               membersBeforeRoll:
-                description: Template of the roll under way, and the members when one of them was last restarted for it.
+                description: Pod template hash and member list, recorded at each restart of a rolling update. The operator uses them to detect unexpected membership changes.
                 type: string
               message:
-                description: What is being done or waited for.
+                description: What the operator is doing or waiting for.
                 type: string
               nextMember:
-                description: Number of the next member; never goes back.
+                description: Number that the next new member gets in its name. Numbers are never reused.
                 type: integer
                 format: int32
               observedGeneration:
-                description: Generation of the spec that the rest was found for.
+                description: The metadata.generation that this status is based on.
                 type: integer
                 format: int64
               operation:
-                description: What is under way.
+                description: The operation in progress, if any.
                 type: object
                 properties:
                   member:
+                    description: Not currently set by the operator.
                     type: string
                   reason:
+                    description: Why the operation was started.
                     type: string
                   startedAt:
+                    description: Time when the operation started.
                     type: string
                     format: date-time
                   type:
-                    description: Rule of the plan that asked for it.
+                    description: Type of the operation, such as Scaling, Rolling or Repairing.
                     type: string
               phase:
-                description: One word for the state; conditions say more.
+                description: "One-word summary of the cluster's state, such as Running. See conditions for details."
                 type: string
               quorumLostSince:
-                description: Since when too few voters serve.
+                description: Time when the cluster lost quorum. Unset while it has quorum.
                 type: string
                 format: date-time
               readyReplicas:
-                description: Voters that serve.
+                description: Number of voting members that are healthy and ready.
                 type: integer
                 format: int32
               recovery:
-                description: The recovery under way.
+                description: The recovery from quorum loss that is in progress, if any.
                 type: object
                 properties:
                   firstMember:
-                    description: Members with lower numbers are of the time before.
+                    description: Number of the first member created after the recovery started. Members with lower numbers existed before it.
                     type: integer
                     format: int32
                   number:
-                    description: How many there have been, this one included.
+                    description: "Sequence number of the recovery. The cluster's first recovery is 1."
                     type: integer
                     format: int32
                   request:
-                    description: What was asked for, as it was written.
+                    description: Value of the kvoperator.io/recover annotation that requested the recovery.
                     type: string
                   snapshot:
-                    description: The snapshot that the cluster begins again with.
+                    description: Name of the KvSnapshot that the cluster is rebuilt from.
                     type: string
                   startedAt:
+                    description: Time when the recovery started.
                     type: string
                     format: date-time
                   step:
-                    description: Fencing, Forcing, Restarting, Clearing, Seeding or Ending.
+                    description: "Current step of the recovery: Fencing, Forcing, Restarting, Clearing, Seeding or Ending."
                     type: string
                   survivor:
-                    description: The member that goes on.
+                    description: Name of the surviving member that the cluster is rebuilt from.
                     type: string
               replicas:
-                description: Members that are here to stay or on their way.
+                description: Number of members, including those that are joining and excluding those that are being removed.
                 type: integer
                 format: int32
               selector:
-                description: Selects the pods; for autoscalers.
+                description: Label selector for the member pods. Autoscalers read it through the scale subresource.
                 type: string
               snapshots:
-                description: What has come of the schedule of snapshots.
+                description: State of the snapshot schedule in spec.snapshots.
                 type: object
                 properties:
                   current:
-                    description: The KvSnapshot that is being taken.
+                    description: Name of the KvSnapshot in progress.
                     type: string
                   lastRun:
-                    description: For what time the last snapshot was begun.
+                    description: Scheduled time of the most recently started snapshot.
                     type: string
                     format: date-time
                   lastSuccess:
-                    description: When the last good snapshot was done.
+                    description: Time when the last successful snapshot completed.
                     type: string
                     format: date-time
                   nextRun:
+                    description: Time when the next snapshot is due.
                     type: string
                     format: date-time
                   since:
-                    description: Since when there is a schedule.
+                    description: Time when the operator first saw the schedule.
                     type: string
                     format: date-time
               upgrade:
-                description: The versions between which members are being taken.
+                description: The version change in progress, if any.
                 type: object
                 properties:
                   from:
-                    description: Version of the oldest member.
+                    description: Lowest version that a member currently runs.
                     type: string
                   to:
+                    description: Target version.
                     type: string
               upgradeSnapshot:
-                description: The snapshot before the upgrade under way.
+                description: The pre-upgrade snapshot for the upgrade in progress.
                 type: object
                 properties:
                   at:
-                    description: Since when it is asked for.
+                    description: Time when the snapshot was requested.
                     type: string
                     format: date-time
                   attempt:
-                    description: Attempts, this one included.
+                    description: Number of the current attempt, starting at 1.
                     type: integer
                     format: int32
                   from:
-                    description: Image that the members had when it was asked for.
+                    description: Image that the members were running when the snapshot was requested.
                     type: string
                   name:
-                    description: The KvSnapshot.
+                    description: Name of the KvSnapshot.
                     type: string
                   step:
-                    description: Taking, Verified or Skipped.
+                    description: "State of the pre-upgrade snapshot: Taking, Verified or Skipped."
                     type: string
               version:
-                description: Version that all members run; of the oldest while they differ.
+                description: Version that the members run. If they run different versions, this is the lowest one.
                 type: string
         x-kubernetes-validations:
-        - message: "metadata.name may have at most 40 characters: names of pods and hosts are made from it"
+        - message: metadata.name must be at most 40 characters long, because pod and host names are derived from it
           rule: size(self.metadata.name) <= 40
-        - message: "metadata.name must be a DNS label that begins with a letter: names of Services and hosts are made from it"
+        - message: metadata.name must be a DNS label that starts with a letter, because Service and host names are derived from it
           rule: "self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')"
     served: true
     storage: true

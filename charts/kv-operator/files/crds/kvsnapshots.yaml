@@ -35,7 +35,7 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: One snapshot of a KvCluster.
+        description: A point-in-time backup of a KvCluster. Creating a KvSnapshot takes the snapshot.
         type: object
         required:
         - spec
@@ -53,94 +53,96 @@ spec:
             - destination
             properties:
               cluster:
-                description: The KvCluster in the same namespace.
+                description: Name of the KvCluster to back up, in the same namespace. Cannot be changed later.
                 type: string
                 minLength: 1
                 maxLength: 40
                 pattern: "^[a-z]([-a-z0-9]*[a-z0-9])?$"
               deadline:
-                description: How long it may take, as 90m, 2h or 1d; 1h if empty.
+                description: Time limit for taking the snapshot, such as 90m, 2h or 1d. Defaults to 1h.
                 type: string
                 minLength: 2
                 maxLength: 8
                 pattern: "^[1-9][0-9]{0,5}[mhdw]$"
               deletionPolicy:
-                description: What becomes of the snapshot where it is kept when this object is deleted.
+                description: Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted.
                 type: string
                 default: Retain
                 enum:
                 - Retain
                 - Delete
               destination:
-                description: Where the snapshot is kept.
+                description: Where to store the snapshot. Set either persistentVolumeClaim or s3. Cannot be changed later.
                 type: object
                 properties:
                   persistentVolumeClaim:
-                    description: A folder in the volume of a claim.
+                    description: Stores snapshots in a directory on a PersistentVolumeClaim.
                     type: object
                     required:
                     - claimName
                     properties:
                       claimName:
-                        description: The claim, in the namespace of the KvSnapshot.
+                        description: Name of the PersistentVolumeClaim, in the same namespace.
                         type: string
                         minLength: 1
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                       path:
-                        description: Folder in the volume.
+                        description: Directory for snapshots, relative to the root of the volume. Each file is stored as PATH/CLUSTER/SNAPSHOT.db.
                         type: string
                         maxLength: 512
                     x-kubernetes-validations:
-                    - message: "spec.destination.persistentVolumeClaim.path is a folder below that of the volume: without / at its head or .."
+                    - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
                       rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
                   s3:
-                    description: A bucket of a service that speaks S3.
+                    description: Stores snapshots in S3 or an S3-compatible object store.
                     type: object
                     required:
                     - bucket
                     - credentialsSecret
                     properties:
                       bucket:
-                        description: The bucket, which has to be there.
+                        description: Name of the bucket. The bucket must already exist.
                         type: string
                         minLength: 3
                         maxLength: 63
                         pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                       credentialsSecret:
-                        description: Secret with accessKeyId and secretAccessKey.
+                        description: Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey.
                         type: string
                         minLength: 1
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                       endpoint:
-                        description: URL of the service, if it is not that of AWS.
+                        description: URL of the S3-compatible service. Leave unset for AWS S3.
                         type: string
                         minLength: 1
                         maxLength: 512
                         pattern: "^https?://[^/\\s]+/?$"
                       prefix:
-                        description: What keys begin with.
+                        description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
                         type: string
                         maxLength: 512
                       region:
-                        description: Region that requests are signed for, if the service asks for one.
+                        description: Region used to sign requests. Defaults to us-east-1.
                         type: string
                         minLength: 1
                         maxLength: 64
                 x-kubernetes-validations:
-                - message: give exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3
+                - message: set exactly one of destination.persistentVolumeClaim and destination.s3
                   rule: "has(self.persistentVolumeClaim) != has(self.s3)"
             x-kubernetes-validations:
-            - message: "spec.cluster and spec.destination of a KvSnapshot cannot be changed: make another one"
+            - message: "spec.cluster and spec.destination of a KvSnapshot cannot be changed: create a new KvSnapshot instead"
               rule: "self.cluster == oldSelf.cluster && self.destination == oldSelf.destination"
           status:
             type: object
             properties:
               completedAt:
+                description: Time when the snapshot succeeded or failed.
                 type: string
                 format: date-time
               conditions:
+                description: Conditions of the snapshot. Ready is true once the snapshot is stored and verified.
                 type: array
                 maxItems: 16
                 items:
@@ -166,27 +168,31 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               location:
-                description: "Where it is: a URL, or a path in the volume of the claim."
+                description: "Where the snapshot is stored: an S3 URL, or a path on the PersistentVolumeClaim."
                 type: string
               message:
+                description: Details of the current phase, such as what the snapshot is waiting for or why it failed.
                 type: string
               phase:
-                description: Pending, Running, Verifying, Done or Failed.
+                description: "Phase of the snapshot: Pending, Running, Verifying, Done or Failed."
                 type: string
               revision:
+                description: Revision of the key-value store at which the snapshot was taken.
                 type: integer
                 format: int64
               sha256:
+                description: SHA-256 checksum of the snapshot file.
                 type: string
               size:
-                description: Bytes.
+                description: Size of the snapshot file, in bytes.
                 type: integer
                 format: int64
               startedAt:
+                description: Time when the snapshot started.
                 type: string
                 format: date-time
               verified:
-                description: Whether its checksum, its pages and its hash at its revision were found right.
+                description: True if the snapshot passed verification of its checksum, its database pages and its key-value hash at its revision.
                 type: boolean
     served: true
     storage: true

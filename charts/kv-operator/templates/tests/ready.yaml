@@ -1,10 +1,10 @@
-# Whoever is ready has filled its caches: it reached the API, it may read, and the definitions are there.
+# A ready operator has synced its caches. That proves that API access and RBAC work and that the CRDs are installed.
 apiVersion: v1
 kind: Pod
 metadata:
   name: "{{ include "kv-operator.fullname" . }}-test-ready"
   namespace: {{ include "kv-operator.namespace" . | quote }}
-  # Not the labels of the operator: the Service would take it for one.
+  # These labels differ from the operator's, so that the Service does not select this pod.
   labels:
     app.kubernetes.io/name: {{ include "kv-operator.name" . }}-test
     app.kubernetes.io/managed-by: {{ .Release.Service }}
