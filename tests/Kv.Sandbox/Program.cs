@@ -13,13 +13,13 @@ internal static class Program
     {
         var directory = new Option<string>("--directory")
         {
-            Description = "Where the sandbox keeps what it has.",
+            Description = "Directory for the sandbox's kubeconfig, volumes and logs.",
             DefaultValueFactory = _ => ".sandbox",
             Recursive = true,
         };
         var root = new RootCommand(
-            "A Kubernetes to try the operator in: an API server, nodes and pods as processes of this machine. "
-            + "For trying out and for tests, not for production.");
+            "Runs the operator in a simulated Kubernetes cluster whose API server, nodes and pods run locally. "
+            + "Use it for evaluation and testing, not for production.");
         root.Options.Add(directory);
         if (Console.IsOutputRedirected)
         {
@@ -37,19 +37,19 @@ internal static class Program
     {
         var manifest = new Argument<FileInfo?>("manifest")
         {
-            Description = "What to apply; without one, a cluster of three members named demo.",
+            Description = "YAML manifest to apply. Default: a three-member KvCluster named demo.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var detach = new Option<bool>("--detach")
         {
-            Description = "Return when the clusters are ready, and leave them running.",
+            Description = "Return when the clusters are ready, and keep the sandbox running in the background.",
         };
         var program = new Option<string?>("--operator")
         {
-            Description = "Another program in the place of the built kv-operator.",
+            Description = "Path of the operator executable. Default: the kv-operator built with the sandbox.",
         };
         var background = new Option<bool>("--background") { Hidden = true };
-        var command = new Command("up", "Make a sandbox and the clusters of a manifest in it.")
+        var command = new Command("up", "Start a sandbox and create the clusters defined in a manifest.")
         {
             manifest, detach, program, background,
         };
@@ -57,7 +57,7 @@ internal static class Program
         {
             if (parsed.GetValue(manifest) is { Exists: false } missing)
             {
-                await Console.Error.WriteLineAsync($"There is no file {missing.FullName}.");
+                await Console.Error.WriteLineAsync($"Manifest file not found: {missing.FullName}");
                 return 1;
             }
 
@@ -65,7 +65,7 @@ internal static class Program
                 parsed.GetValue(program) ?? Path.Combine(AppContext.BaseDirectory, "kv-operator"));
             if (!File.Exists(kvOperator))
             {
-                await Console.Error.WriteLineAsync($"There is no program {kvOperator}.");
+                await Console.Error.WriteLineAsync($"Operator executable not found: {kvOperator}");
                 return 1;
             }
 
@@ -85,12 +85,12 @@ internal static class Program
 
     private static Command Down(Option<string> directory)
     {
-        var command = new Command("down", "End a sandbox and remove all that it made.");
+        var command = new Command("down", "Stop the sandbox and delete all of its data.");
         command.SetAction(async parsed =>
         {
             var folder = new SandboxFolder(parsed.GetValue(directory)!);
             Console.WriteLine(await folder.EndAsync()
-                ? $"The sandbox in {folder.Path} is gone."
+                ? $"Stopped and deleted the sandbox in {folder.Path}."
                 : $"There is no sandbox in {folder.Path}.");
             return 0;
         });

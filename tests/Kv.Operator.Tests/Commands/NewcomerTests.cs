@@ -36,7 +36,7 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
         string[] demo = Words(lines[1]);
         Assert.Equal(("demo", "3", "3", "Running"), (demo[0], demo[2], demo[3], demo[5]));
         Assert.StartsWith("demo-", demo[4], StringComparison.Ordinal);
-        Assert.Contains("All is as wanted.", wide, StringComparison.Ordinal);
+        Assert.Contains("The cluster is healthy and matches its spec.", wide, StringComparison.Ordinal);
         Assert.Contains("type: Ready", yaml, StringComparison.Ordinal);
         Assert.Contains("name: demo-2", yaml, StringComparison.Ordinal);
         Assert.Contains("storage:\n    retention:", yaml, StringComparison.Ordinal); // what was left out is filled in
@@ -64,7 +64,7 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
 
         Assert.Contains("ready to serve client requests", node, StringComparison.Ordinal);
         Assert.Single(last.TrimEnd().Split('\n'));
-        Assert.Contains("Decided on default/demo", kvOperator, StringComparison.Ordinal);
+        Assert.Contains("default/demo (CreatePod): Creating pod", kvOperator, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
 
             Assert.Equal(1, code);
             Assert.Contains("already", said, StringComparison.Ordinal);
-            Assert.Contains("end it with 'down'", said, StringComparison.Ordinal);
+            Assert.Contains("Stop it with 'down'", said, StringComparison.Ordinal);
         }
 
         Assert.Contains("demo", await Kubectl.RunAsync("get", "kvc"), StringComparison.Ordinal);

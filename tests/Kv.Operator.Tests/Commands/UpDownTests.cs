@@ -23,7 +23,7 @@ public sealed class UpDownTests : IDisposable
         (code, said) = await _sandbox.RunAsync("down");
 
         Assert.True(code == 0, said);
-        Assert.Contains("is gone", said, StringComparison.Ordinal);
+        Assert.Contains("Stopped and deleted the sandbox", said, StringComparison.Ordinal);
         Assert.Empty(_sandbox.Processes());
         Assert.False(Directory.Exists(_sandbox.Folder));
         Assert.Empty(SandboxProgram.Listening(network));
@@ -36,7 +36,7 @@ public sealed class UpDownTests : IDisposable
     public async Task An_interrupt_ends_up_and_leaves_nothing()
     {
         using Process process = _sandbox.Start("up", _sandbox.Write("solo.yaml", SandboxProgram.OneMember));
-        await SandboxProgram.ReadUntilAsync(process, "Ctrl-C ends it");
+        await SandboxProgram.ReadUntilAsync(process, "Press Ctrl-C to stop");
         string network = _sandbox.Network();
 
         SystemCalls.Send(process.Id, Interrupt);
@@ -77,7 +77,7 @@ public sealed class UpDownTests : IDisposable
         Assert.NotEmpty(KillOwner());
         (code, said) = await _sandbox.RunAsync("down");
         Assert.True(code == 0, said);
-        Assert.Contains("is gone", said, StringComparison.Ordinal);
+        Assert.Contains("Stopped and deleted the sandbox", said, StringComparison.Ordinal);
         Assert.Empty(_sandbox.Processes());
         Assert.False(Directory.Exists(_sandbox.Folder));
     }
@@ -99,9 +99,9 @@ public sealed class UpDownTests : IDisposable
     }
 
     [Theory]
-    [InlineData("kind: [", "is no manifest: Line")]
-    [InlineData("- a\n- b", "is no manifest: A document is no object.")]
-    [InlineData("? { a: b }\n: c", "is no manifest: A key is no text.")]
+    [InlineData("kind: [", "is not a valid manifest: Line")]
+    [InlineData("- a\n- b", "is not a valid manifest: A document is not a mapping.")]
+    [InlineData("? { a: b }\n: c", "is not a valid manifest: Keys must be strings.")]
     [InlineData("kind: KvCluster", "each document needs apiVersion, kind and metadata.name")]
     public async Task A_file_that_is_no_manifest_is_told_at_once(string text, string expected)
     {
@@ -126,11 +126,11 @@ public sealed class UpDownTests : IDisposable
 
         (code, said) = await _sandbox.RunAsync("up", _sandbox.PathOf("nothing.yaml"));
         Assert.Equal(1, code);
-        Assert.Contains("There is no file", said, StringComparison.Ordinal);
+        Assert.Contains("Manifest file not found", said, StringComparison.Ordinal);
 
         (code, said) = await _sandbox.RunAsync("up", "--operator", _sandbox.PathOf("nothing"));
         Assert.Equal(1, code);
-        Assert.Contains("There is no program", said, StringComparison.Ordinal);
+        Assert.Contains("Operator executable not found", said, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -145,7 +145,7 @@ public sealed class UpDownTests : IDisposable
         (int down, string gone) = await _sandbox.RunAsync("down");
 
         Assert.Equal((1, 1, 0), (up, detached, down));
-        Assert.Contains("holds other things than a sandbox", said, StringComparison.Ordinal);
+        Assert.Contains("contains files that are not from a sandbox", said, StringComparison.Ordinal);
         Assert.Contains("There is no sandbox in", gone, StringComparison.Ordinal);
         Assert.Equal("all of it", await File.ReadAllTextAsync(precious));
     }

@@ -32,13 +32,13 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
             {
                 JsonObject? now = await cluster.Client.FindAsync(each.To(Version, Plural), stop);
                 if (!IsReady(now))
-                    unready.Add($"{each.KeyOf()}: {now.Text("status", "message") ?? "nothing is known of it yet"}");
+                    unready.Add($"{each.KeyOf()}: {now.Text("status", "message") ?? "no status reported yet"}");
             }
 
             if (unready.Count == 0)
                 return;
             if (DateTime.UtcNow > end)
-                throw new TimeoutException("Not ready in time:\n" + string.Join('\n', unready));
+                throw new TimeoutException("Timed out waiting for these clusters:\n" + string.Join('\n', unready));
             await timer.WaitForNextTickAsync(stop);
         }
     }
@@ -49,6 +49,7 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
         console.WriteLine();
         foreach (JsonObject each in Clusters(applied))
             await ShowAsync(each, stop);
+        console.WriteLine("Commands to try:");
         console.WriteLine($"export KUBECONFIG={folder.Kubeconfig}");
         console.WriteLine("kubectl get kvc,pods,pvc");
         foreach (JsonObject each in Clusters(applied))

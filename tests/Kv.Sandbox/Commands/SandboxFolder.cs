@@ -38,7 +38,7 @@ internal sealed class SandboxFolder(string path)
     public async Task BeginAsync()
     {
         if (IsForeign)
-            throw new IOException($"{Path} holds other things than a sandbox; give an empty --directory.");
+            throw new IOException($"{Path} contains files that are not from a sandbox. Use an empty --directory.");
         await EndAsync();
         Directory.CreateDirectory(Path);
         Own(Environment.ProcessId);

@@ -111,7 +111,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         or TimeoutException or UnauthorizedAccessException or HttpRequestException or Win32Exception;
 
     private int RefuseSecond(int owner) =>
-        Refuse($"A sandbox runs in {folder.Path} already (process {owner}); end it with 'down'.");
+        Refuse($"A sandbox is already running in {folder.Path} (process {owner}). Stop it with 'down'.");
 
     private int Refuse(string why)
     {
@@ -168,8 +168,8 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         string manifest = await ReadManifestAsync(stop);
         await RequireNamespacesAsync(stop);
         var begun = Stopwatch.StartNew();
-        console.MarkupLine("[bold]A sandbox, for trying out and for tests; not for production.[/]");
-        console.MarkupLine("Its pods are processes of this machine, without isolation.");
+        console.MarkupLine("[bold]Starting a sandbox. Use it for evaluation and testing, not for production.[/]");
+        console.MarkupLine("Pods run as local processes, without container isolation.");
         await using SandboxCluster cluster = await SandboxCluster.StartAsync(
             new SandboxOptions
             {
@@ -193,7 +193,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         await progress.ShowAsync(applied, folder, stop);
         await File.WriteAllTextAsync(Path.Combine(folder.Path, ReadyFile), "", stop);
         if (!IsBackground)
-            console.MarkupLine("Ctrl-C ends it and leaves nothing behind.");
+            console.MarkupLine("Press Ctrl-C to stop the sandbox and delete its data.");
         await Pause.UntilAsync(stop);
         return 0;
     }
@@ -215,7 +215,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         }
         catch (JsonException fault)
         {
-            throw new JsonException($"{path} is no manifest: {fault.Message}", fault);
+            throw new JsonException($"{path} is not a valid manifest: {fault.Message}", fault);
         }
 
         return text;
@@ -233,6 +233,6 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         string said = await trial.StandardError.ReadToEndAsync(stop);
         await trial.WaitForExitAsync(stop);
         if (trial.ExitCode != 0)
-            throw new IOException($"The sandbox needs user namespaces, and this machine gives none: {said.Trim()}");
+            throw new IOException($"Enable unprivileged user namespaces to run the sandbox. Error: {said.Trim()}");
     }
 }

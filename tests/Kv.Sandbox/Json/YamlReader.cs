@@ -16,7 +16,7 @@ internal static class YamlReader
             return
             [
                 .. KubernetesYaml.ToJson(text)
-                    .Select(node => node as JsonObject ?? throw new JsonException("A document is no object.")),
+                    .Select(node => node as JsonObject ?? throw new JsonException("A document is not a mapping.")),
             ];
         }
         catch (FormatException fault)
