@@ -23,7 +23,7 @@ internal static class ApiPath
     {
         // A URI is normalised before it is sent, and these would be gone.
         if (segment is "." or "..")
-            throw new ArgumentException($"'{segment}' is not a name.", nameof(segment));
+            throw new ArgumentException($"'{segment}' is not a valid object name.", nameof(segment));
         return Uri.EscapeDataString(segment);
     }
 }

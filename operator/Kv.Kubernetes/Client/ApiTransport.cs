@@ -103,8 +103,8 @@ internal sealed class ApiTransport(
             // Our own limit, or one below: a connection that cannot be made in time is told as a cancellation too, and
             // nobody who asks would take it for a failure.
             string what = limit.IsCancellationRequested
-                ? $"was not answered within {config.Timeout.TotalSeconds} s"
-                : "could not be sent in time";
+                ? $"timed out after {config.Timeout.TotalSeconds} s"
+                : "timed out before it could be sent";
             throw new TimeoutException($"{request} {what}.", late);
         }
     }
@@ -169,7 +169,8 @@ internal sealed class ApiTransport(
             }
             catch (JsonException wrong)
             {
-                throw new IOException($"{request}: the answer is not a {typeof(T).Name}: {wrong.Message}", wrong);
+                throw new IOException(
+                    $"{request}: the response is not a valid {typeof(T).Name}: {wrong.Message}", wrong);
             }
         }
     }

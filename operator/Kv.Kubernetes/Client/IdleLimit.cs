@@ -17,7 +17,7 @@ internal sealed class IdleLimit(TimeSpan max, TimeProvider time)
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancelled.IsCancellationRequested)
         {
-            throw new IOException($"Nothing was heard of the server for {max.TotalSeconds} s.");
+            throw new IOException($"The API server sent nothing for {max.TotalSeconds} s.");
         }
     }
 }

@@ -46,7 +46,7 @@ internal static class WatchFrames
                 }
 
                 if (left.Length > FrameBytesMax)
-                    throw new IOException($"{request}: an event of more than {FrameBytesMax} bytes.");
+                    throw new IOException($"{request}: a watch event is larger than {FrameBytesMax} bytes.");
                 pipe.AdvanceTo(left.Start, left.End);
             }
         }
@@ -89,12 +89,12 @@ internal static class WatchFrames
                 "DELETED" => Change<T>(WatchEventType.Deleted, body, onUnreadable),
                 "BOOKMARK" => (WatchEventType.Bookmark, Read<T>(body)),
                 "ERROR" => throw new KubernetesException(Read<V1Status>(body), request),
-                _ => throw new IOException($"{request}: an event of the unknown type '{type}'."),
+                _ => throw new IOException($"{request}: a watch event has the unknown type '{type}'."),
             };
         }
         catch (JsonException wrong)
         {
-            throw new IOException($"{request}: an event was cut off or is not JSON: {wrong.Message}", wrong);
+            throw new IOException($"{request}: a watch event is truncated or invalid: {wrong.Message}", wrong);
         }
     }
 
@@ -123,7 +123,7 @@ internal static class WatchFrames
         if (line.Length == 0 || !reader.Read())
             return false;
         if (reader.TokenType != JsonTokenType.StartObject)
-            throw new JsonException("not an object");
+            throw new JsonException("expected a JSON object");
 
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
@@ -139,7 +139,7 @@ internal static class WatchFrames
         }
 
         if (type is null || body.Length == 0)
-            throw new JsonException("neither a type nor an object");
+            throw new JsonException("the field 'type' or 'object' is missing");
         return true;
     }
 

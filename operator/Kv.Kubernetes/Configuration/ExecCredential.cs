@@ -72,12 +72,12 @@ internal sealed class ExecCredential(ExecPlugin plugin, TimeProvider time) : ICr
             return process.ExitCode == 0
                 ? await output
                 : throw new KubeConfigException(
-                    $"The credential plugin {plugin.Command} ended with {process.ExitCode}: {said.Trim()}");
+                    $"The credential plugin {plugin.Command} exited with code {process.ExitCode}: {said.Trim()}");
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
             throw new KubeConfigException(
-                $"The credential plugin {plugin.Command} did not end within {RunMax.TotalSeconds} s.");
+                $"The credential plugin {plugin.Command} timed out after {RunMax.TotalSeconds} s.");
         }
         finally
         {
@@ -99,7 +99,7 @@ internal sealed class ExecCredential(ExecPlugin plugin, TimeProvider time) : ICr
         start.Environment["KUBERNETES_EXEC_INFO"] = Question().ToJsonString();
         try
         {
-            return Process.Start(start) ?? throw new InvalidOperationException("It did not start.");
+            return Process.Start(start) ?? throw new InvalidOperationException("the process did not start");
         }
         catch (Exception failure) when (failure is System.ComponentModel.Win32Exception or InvalidOperationException)
         {
@@ -126,7 +126,7 @@ internal sealed class ExecCredential(ExecPlugin plugin, TimeProvider time) : ICr
         {
             var answer = KubernetesJson.Deserialize<JsonObject>(output);
             if ((string?)answer["apiVersion"] != plugin.ApiVersion || (string?)answer["kind"] != "ExecCredential")
-                throw new JsonException($"it is not an ExecCredential of {plugin.ApiVersion}");
+                throw new JsonException($"expected an ExecCredential with apiVersion {plugin.ApiVersion}");
 
             var status = answer["status"];
             string? token = (string?)status?["token"];
@@ -135,7 +135,7 @@ internal sealed class ExecCredential(ExecPlugin plugin, TimeProvider time) : ICr
             if (string.IsNullOrEmpty(token) && string.IsNullOrEmpty(certificate))
                 throw new JsonException("it has neither a token nor a certificate");
             if (string.IsNullOrEmpty(certificate) != string.IsNullOrEmpty(key))
-                throw new JsonException("a certificate and its key come together");
+                throw new JsonException("it must have both a certificate and a key, or neither");
 
             var identity = new ClientIdentity(
                 string.IsNullOrEmpty(token) ? null : FixedCredential.Bearer(token),
@@ -146,7 +146,7 @@ internal sealed class ExecCredential(ExecPlugin plugin, TimeProvider time) : ICr
         catch (Exception failure) when (failure is JsonException or InvalidOperationException)
         {
             throw new KubeConfigException(
-                $"What the credential plugin {plugin.Command} printed cannot be used: {failure.Message}", failure);
+                $"The output of the credential plugin {plugin.Command} is invalid: {failure.Message}", failure);
         }
     }
 

@@ -24,14 +24,14 @@ internal sealed record ExecPlugin(string ApiVersion, string Command, IReadOnlyLi
         if (!KnownVersions.Contains(exec.ApiVersion))
         {
             throw new KubeConfigException(
-                $"The credential plugin {command} has the version '{exec.ApiVersion}'; known are " +
-                $"{string.Join(" and ", KnownVersions)}.");
+                $"The credential plugin {command} has the unsupported apiVersion '{exec.ApiVersion}'. " +
+                $"Supported versions: {string.Join(" and ", KnownVersions)}.");
         }
 
         if (exec.InteractiveMode == "Always")
         {
             throw new KubeConfigException(
-                $"The credential plugin {command} wants to talk to somebody at a terminal, and here is none.");
+                $"The credential plugin {command} requires an interactive terminal, which is not available.");
         }
 
         // As kubectl has it: a bare name is looked for on the PATH, a path starts at the file it stands in.

@@ -28,7 +28,7 @@ internal static class KubeConfigFiles
     {
         string[] found = [.. paths.Where(File.Exists)];
         if (found.Length == 0)
-            throw new KubeConfigException($"No kubeconfig at {string.Join(", ", paths)}.");
+            throw new KubeConfigException($"No kubeconfig was found at {string.Join(", ", paths)}.");
 
         var merged = new KubeConfig { Clusters = [], Users = [], Contexts = [] };
         foreach (string path in found)
@@ -85,7 +85,7 @@ internal static class KubeConfigFiles
                 JsonTokenType.True => "true",
                 JsonTokenType.False => "false",
                 JsonTokenType.Number => JsonElement.ParseValue(ref reader).GetRawText(),
-                _ => throw new JsonException("A text was expected."),
+                _ => throw new JsonException("Expected a string."),
             };
 
         public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>

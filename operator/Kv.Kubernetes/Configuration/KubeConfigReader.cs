@@ -10,7 +10,7 @@ internal static class KubeConfigReader
         if (name.Length == 0)
         {
             throw new KubeConfigException(
-                $"The kubeconfig has no current context; there are: {Names(config.Contexts)}.");
+                $"The kubeconfig has no current context. Available: {Names(config.Contexts)}.");
         }
 
         var contextOf = Find(config.Contexts, name, "context").Context
@@ -37,7 +37,7 @@ internal static class KubeConfigReader
 
     private static KubeConfigEntry Find(List<KubeConfigEntry>? entries, string name, string what) =>
         entries?.Find(each => each.Name == name)
-            ?? throw new KubeConfigException($"The kubeconfig has no {what} '{name}'; there are: {Names(entries)}.");
+            ?? throw new KubeConfigException($"The kubeconfig has no {what} '{name}'. Available: {Names(entries)}.");
 
     private static string Names(List<KubeConfigEntry>? entries) =>
         entries is { Count: > 0 } ? string.Join(", ", entries.Select(each => each.Name)) : "none";
@@ -48,7 +48,8 @@ internal static class KubeConfigReader
         string server = (cluster.Server ?? "").TrimEnd('/') + "/";
         return Uri.TryCreate(server, UriKind.Absolute, out var host) && host.Scheme is "http" or "https"
             ? host
-            : throw new KubeConfigException($"The cluster '{name}' has no server of the form https://host:port.");
+            : throw new KubeConfigException(
+                $"The kubeconfig cluster '{name}' needs a server of the form https://host:port.");
     }
 
     private static TrustRoots? AuthoritiesOf(KubeConfigCluster cluster, string folder)
@@ -66,7 +67,7 @@ internal static class KubeConfigReader
             return null;
         return Uri.TryCreate(cluster.ProxyUrl, UriKind.Absolute, out var proxy)
             ? proxy
-            : throw new KubeConfigException($"'{cluster.ProxyUrl}' is not the URL of a proxy.");
+            : throw new KubeConfigException($"The kubeconfig has an invalid proxy-url, '{cluster.ProxyUrl}'.");
     }
 
     private static ICredential CredentialOf(
@@ -79,7 +80,7 @@ internal static class KubeConfigReader
         if (user.AuthPlugin is not null)
         {
             throw new KubeConfigException(
-                "The user of the kubeconfig has an auth-provider, which Kubernetes 1.26 dropped; use exec instead.");
+                "The kubeconfig user has an auth-provider, which is not supported. Use an exec plugin instead.");
         }
 
         var certificate = CertificateOf(user, folder, time);
@@ -112,7 +113,7 @@ internal static class KubeConfigReader
         bool hasCertificate = HasAny(user.ClientCertificateData, user.ClientCertificate);
         bool hasKey = HasAny(user.ClientKeyData, user.ClientKey);
         if (hasCertificate != hasKey)
-            throw new KubeConfigException("The user of the kubeconfig has a certificate or a key, but not both.");
+            throw new KubeConfigException("The kubeconfig user must have both a client certificate and a key.");
         return hasCertificate
             ? new CertificateFileCredential(
                 () => (
@@ -138,7 +139,7 @@ internal static class KubeConfigReader
         }
         catch (FormatException failure)
         {
-            throw new KubeConfigException($"{field} of the kubeconfig is not in base64.", failure);
+            throw new KubeConfigException($"{field} in the kubeconfig is not valid base64.", failure);
         }
     }
 

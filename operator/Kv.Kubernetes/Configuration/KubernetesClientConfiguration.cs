@@ -84,8 +84,8 @@ public sealed record KubernetesClientConfiguration
         if (!IsInCluster(accountFolder, variable))
         {
             throw new KubeConfigException(
-                $"This is not a pod with a service account: {HostVariable}, {PortVariable} and " +
-                $"{accountFolder}/token must be there.");
+                "In-cluster configuration requires a pod with a service account: " +
+                $"{HostVariable} and {PortVariable} must be set, and {accountFolder}/token must exist.");
         }
 
         string host = variable(HostVariable)!;

@@ -30,7 +30,7 @@ public sealed class TrustRoots
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new KubeConfigException($"The authorities of {path} cannot be read: {failure.Message}", failure);
+            throw new KubeConfigException($"The CA bundle {path} cannot be read: {failure.Message}", failure);
         }
     }
 
@@ -86,11 +86,11 @@ public sealed class TrustRoots
         }
         catch (CryptographicException failure)
         {
-            throw new KubeConfigException($"The authorities are not in PEM: {failure.Message}", failure);
+            throw new KubeConfigException($"The CA bundle is not valid PEM: {failure.Message}", failure);
         }
 
         return roots.Count > 0
             ? roots
-            : throw new KubeConfigException("There is no certificate among the authorities.");
+            : throw new KubeConfigException("The CA bundle contains no certificate.");
     }
 }

@@ -53,7 +53,7 @@ public sealed class EventRecorder : IAsyncDisposable
             At = _time.GetUtcNow().UtcDateTime,
         };
         if (!_waiting.Writer.TryWrite(told))
-            Log.EventLost(_logger, reason, entity.Name(), "too many are waiting");
+            Log.EventLost(_logger, reason, entity.Name(), "the event queue is full");
     }
 
     /// <summary>Writes what is left, but not for long.</summary>
@@ -74,7 +74,7 @@ public sealed class EventRecorder : IAsyncDisposable
             try
             {
                 if (!await _series.WriteAsync(told, _stop.Token))
-                    Log.EventLost(_logger, told.Reason, told.Regarding.Name ?? "", "this object has too many");
+                    Log.EventLost(_logger, told.Reason, told.Regarding.Name ?? "", "the object has too many events");
             }
             catch (Exception failure)
             {

@@ -38,10 +38,10 @@ public sealed class OperatorRuntime
         _time = time ?? TimeProvider.System;
         _jitter = jitter ?? new Jitter(new Random());
         Ready.Add("caches", () => _running.Find(each => !each.Synced.IsCompleted) is { } empty
-            ? $"{empty.Name} has not been listed"
+            ? $"the cache of {empty.Name} has not synced yet"
             : null);
         Live.Add("informers", () => _running.Find(each => each.SinceContact() > settings.SilenceMax) is { } silent
-            ? $"{silent.Name} has heard nothing for {silent.SinceContact()}"
+            ? $"the watch on {silent.Name} has received nothing for {silent.SinceContact()}"
             : null);
     }
 
@@ -143,7 +143,7 @@ public sealed class OperatorRuntime
         var elector = new LeaderElector(client, config, _metrics, logger, _time, _jitter);
         var turnMax = config.LeaseDuration + config.RenewDeadline;
         Live.Add("leader-election", () => elector.SinceTurn > turnMax
-            ? $"no turn for {elector.SinceTurn}"
+            ? $"the leader election loop has not run for {elector.SinceTurn}"
             : null);
         return elector;
     }
@@ -165,7 +165,8 @@ public sealed class OperatorRuntime
         {
             var names = _running.Where(each => !each.Synced.IsCompleted).Select(each => each.Name);
             throw new TimeoutException(
-                $"Not listed within {_settings.SyncMax}: {string.Join(", ", names)}. May the operator list them?");
+                $"These caches did not sync within {_settings.SyncMax}: {string.Join(", ", names)}. " +
+                "Check that the operator has permission to list these resources.");
         }
     }
 

@@ -66,7 +66,7 @@ public sealed class OperatorSite : IAsyncDisposable
                 "/readyz" when servesHealth => AnswerAsync(context, ready),
                 "/metrics" when servesMetrics => WriteAsync(context, 200, PrometheusType, exporter.Write()),
                 _ when servesMetrics && pages?.GetValueOrDefault(path) is { } page => page(context),
-                _ => WriteAsync(context, 404, "text/plain", "There is /healthz, /readyz and /metrics.\n"),
+                _ => WriteAsync(context, 404, "text/plain", "Not found. Try /healthz, /readyz or /metrics.\n"),
             };
         });
         await app.StartAsync();

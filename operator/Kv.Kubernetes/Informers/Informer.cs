@@ -127,7 +127,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
                     stop);
                 OnContact(@namespace); // the server has ended it, so it is there
                 if (!wasWorthwhile)
-                    await RestAsync(pause, "the watch ended as soon as it had begun", stop);
+                    await RestAsync(pause, "the watch closed immediately", stop);
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {

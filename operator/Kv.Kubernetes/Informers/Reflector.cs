@@ -42,7 +42,7 @@ internal sealed class Reflector<TEntity>(
                 OnUnreadable = skip,
             },
             stop);
-        _version = list.Metadata.ResourceVersion ?? throw new IOException("A list came without a resource version.");
+        _version = list.Metadata.ResourceVersion ?? throw new IOException("The list response has no resourceVersion.");
         return list;
     }
 

@@ -15,18 +15,20 @@ public static class KubernetesJson
 
     /// <exception cref="JsonException">The text is not an object of this type.</exception>
     public static T Deserialize<T>(string json) =>
-        JsonSerializer.Deserialize<T>(json, Options) ?? throw new JsonException($"null is not a {typeof(T).Name}.");
+        JsonSerializer.Deserialize<T>(json, Options)
+        ?? throw new JsonException($"Expected {typeof(T).Name}, got null.");
 
     /// <inheritdoc cref="Deserialize{T}(string)"/>
     public static T Deserialize<T>(ReadOnlySpan<byte> json) =>
-        JsonSerializer.Deserialize<T>(json, Options) ?? throw new JsonException($"null is not a {typeof(T).Name}.");
+        JsonSerializer.Deserialize<T>(json, Options)
+        ?? throw new JsonException($"Expected {typeof(T).Name}, got null.");
 
     public static string Serialize<T>(T value) => JsonSerializer.Serialize(value, Options);
 
     public static byte[] SerializeToUtf8Bytes<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, Options);
 
     public static JsonNode SerializeToNode<T>(T value) =>
-        JsonSerializer.SerializeToNode(value, Options) ?? throw new JsonException("null is not an object.");
+        JsonSerializer.SerializeToNode(value, Options) ?? throw new JsonException("Expected an object, got null.");
 
     /// <summary>A copy that shares nothing with the original: what is in a cache belongs to all its readers.</summary>
     public static T Clone<T>(T value) => Deserialize<T>(SerializeToUtf8Bytes(value));

@@ -41,7 +41,7 @@ public static class KubernetesYaml
         try
         {
             return document.Deserialize<T>(options ?? KubernetesJson.Options)
-                ?? throw new FormatException($"null is not a {typeof(T).Name}.");
+                ?? throw new FormatException($"Expected {typeof(T).Name}, got null.");
         }
         catch (JsonException wrong)
         {
@@ -52,7 +52,7 @@ public static class KubernetesYaml
     private static JsonNode? Convert(YamlNode node, ref int left)
     {
         if (--left < 0)
-            throw new FormatException($"More than {NodesMax} values, aliases counted as often as they are used.");
+            throw new FormatException($"The YAML has more than {NodesMax} values after expanding aliases.");
 
         switch (node)
         {
@@ -60,7 +60,7 @@ public static class KubernetesYaml
                 var members = new JsonObject();
                 foreach ((var key, var value) in mapping.Children)
                 {
-                    string name = (key as YamlScalarNode)?.Value ?? throw new FormatException("A key is no text.");
+                    string name = (key as YamlScalarNode)?.Value ?? throw new FormatException("Keys must be strings.");
                     members[name] = Convert(value, ref left);
                 }
 

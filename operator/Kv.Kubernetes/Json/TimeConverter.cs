@@ -24,6 +24,6 @@ public sealed class TimeConverter : JsonConverter<DateTime>
         const DateTimeStyles Utc = DateTimeStyles.AdjustToUniversal | DateTimeStyles.AssumeUniversal;
         return DateTime.TryParse(text, CultureInfo.InvariantCulture, Utc, out DateTime time)
             ? time
-            : throw new JsonException($"'{text}' is not a time of RFC 3339.");
+            : throw new JsonException($"'{text}' is not an RFC 3339 timestamp.");
     }
 }

@@ -30,7 +30,7 @@ internal sealed class ControllerMetrics(Meter meter)
 
     private readonly Counter<long> _timeouts = meter.CreateCounter<long>(
         "controller_runtime_reconcile_timeouts_total",
-        description: "Total number of reconciliations that ran into their time limit per controller");
+        description: "Total number of reconciliations that timed out, per controller");
 
     private readonly UpDownCounter<long> _workersMax = meter.CreateUpDownCounter<long>(
         "controller_runtime_max_concurrent_reconciles",

@@ -13,13 +13,13 @@ internal sealed class InformerMetrics
 
     public InformerMetrics(Meter meter)
     {
-        _lists = meter.CreateCounter<long>("kv_informer_lists_total", description: "Lists made by an informer.");
-        _watches = meter.CreateCounter<long>("kv_informer_watches_total", description: "Watches begun by an informer.");
+        _lists = meter.CreateCounter<long>("kv_informer_lists_total", description: "Number of list requests.");
+        _watches = meter.CreateCounter<long>("kv_informer_watches_total", description: "Number of watches started.");
         meter.CreateObservableGauge(
-            "kv_informer_objects", () => Read(each => (long)each.Objects), description: "Objects in the cache.");
+            "kv_informer_objects", () => Read(each => (long)each.Objects), description: "Number of cached objects.");
         meter.CreateObservableGauge(
             "kv_informer_last_contact_seconds", () => Read(each => each.SinceContact.TotalSeconds),
-            description: "Time since the server last answered a list or sent anything on a watch.");
+            description: "Seconds since the API server last answered a list or sent data on a watch.");
     }
 
     public void Track(string name, Func<(int Objects, TimeSpan SinceContact)> read) => _informers[name] = read;

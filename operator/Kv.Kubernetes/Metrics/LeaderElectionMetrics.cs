@@ -17,7 +17,7 @@ internal sealed class LeaderElectionMetrics
         meter.CreateObservableGauge(
             "leader_election_master_status",
             () => _leads.Select(each => new Measurement<int>(each.Value ? 1 : 0, Tag(each.Key))),
-            description: "Whether this process leads (1) or stands by (0), by lease.");
+            description: "1 if this process is the leader, 0 if it is on standby, by lease.");
     }
 
     public void Set(string name, bool leads) => _leads[name] = leads;

@@ -31,10 +31,10 @@ internal sealed class WorkQueueMetrics
             "workqueue_depth", () => Read(each => (long)each.Depth), description: "Current depth of workqueue");
         meter.CreateObservableGauge(
             "workqueue_unfinished_work_seconds", () => Read(each => each.UnfinishedWork.TotalSeconds),
-            description: "How many seconds of work has been done that is in progress and hasn't been observed yet");
+            description: "Total seconds spent so far on the items that are still being processed.");
         meter.CreateObservableGauge(
             "workqueue_longest_running_processor_seconds", () => Read(each => each.LongestRunning.TotalSeconds),
-            description: "How many seconds has the longest running processor for workqueue been running.");
+            description: "Seconds spent so far on the oldest item that is still being processed.");
     }
 
     /// <summary>Starts all series of a queue at 0, so that a first increase can be seen as one.</summary>

@@ -38,7 +38,7 @@ public sealed record IntOrString
         public override IntOrString Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
             reader.TokenType == JsonTokenType.Number
                 ? new IntOrString(reader.GetInt64())
-                : new IntOrString(reader.GetString() ?? throw new JsonException("Neither a number nor a text."));
+                : new IntOrString(reader.GetString() ?? throw new JsonException("Expected a number or a string."));
 
         public override void Write(Utf8JsonWriter writer, IntOrString value, JsonSerializerOptions options)
         {

@@ -39,7 +39,7 @@ public sealed class ResourceQuantity(string value) : IEquatable<ResourceQuantity
     public decimal ToDecimal() =>
         TryRead(Value, out decimal amount)
             ? amount
-            : throw new FormatException($"'{Value}' is not an amount such as 500m, 2 or 1Gi.");
+            : throw new FormatException($"'{Value}' is not a quantity such as 500m, 2 or 1Gi.");
 
     /// <summary>The amount as whole units, rounded up, as schedulers and quotas count.</summary>
     /// <exception cref="FormatException">The text is not an amount.</exception>
@@ -110,7 +110,7 @@ public sealed class ResourceQuantity(string value) : IEquatable<ResourceQuantity
                     reader.HasValueSequence
                         ? Encoding.UTF8.GetString(reader.ValueSequence)
                         : Encoding.UTF8.GetString(reader.ValueSpan)),
-                _ => throw new JsonException("An amount is a text or a number."),
+                _ => throw new JsonException("A quantity must be a string or a number."),
             };
 
         public override void Write(Utf8JsonWriter writer, ResourceQuantity value, JsonSerializerOptions options) =>

@@ -22,7 +22,7 @@ public sealed record V1JSONSchemaPropsOrBool(V1JSONSchemaProps? Schema, bool All
                 JsonTokenType.True => true,
                 JsonTokenType.False => false,
                 _ => JsonSerializer.Deserialize<V1JSONSchemaProps>(ref reader, options)
-                    ?? throw new JsonException("Neither a schema nor true or false."),
+                    ?? throw new JsonException("Expected a schema or a boolean."),
             };
 
         public override void Write(

@@ -127,7 +127,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         lock (_gate)
         {
             if (!_working.Remove(key, out long since))
-                throw new InvalidOperationException($"Nobody works on {key}.");
+                throw new InvalidOperationException($"{key} is not being processed.");
             _metrics.CountWork(Name, _time.GetElapsedTime(since));
             if (_dirty.ContainsKey(key))
                 Enqueue(key);

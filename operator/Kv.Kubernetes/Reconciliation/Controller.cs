@@ -110,7 +110,7 @@ public sealed class Controller<TEntity> : IController, IDisposable
         {
             _metrics.CountTimeout(Name);
             ReconcileSpan.AddEvent("timeout");
-            Fail(key, $"The pass took longer than {_options.ReconcileMax}.");
+            Fail(key, $"The reconciliation timed out after {_options.ReconcileMax}.");
         }
         catch (TerminalReconcileException terminal)
         {

@@ -21,32 +21,32 @@ internal sealed class ClusterMetrics
         Meter meter, Func<IReadOnlyList<V1KvCluster>> clusters, Func<IReadOnlyList<V1KvSnapshot>> snapshots)
     {
         (_clusters, _snapshots) = (clusters, snapshots);
-        Observe(meter, "kvcluster_info", "The version that all members run; always 1.", each =>
+        Observe(meter, "kvcluster_info", "Always 1. The version label is the lowest version among the members.", each =>
             [One(each, 1, ("version", each.Status.Version ?? ""))]);
-        Observe(meter, "kvcluster_ready", "Whether all is as wanted.", each =>
+        Observe(meter, "kvcluster_ready", "1 if the cluster's Ready condition is true, otherwise 0.", each =>
             [One(each, Is(each, "Ready") ? 1 : 0)]);
-        Observe(meter, "kvcluster_condition", "Whether a condition is true, by its type.", each =>
+        Observe(meter, "kvcluster_condition", "1 if the condition is true, otherwise 0, by condition type.", each =>
             ConditionsOf(each).Select(condition =>
                 One(each, condition.Status == "True" ? 1 : 0, ("type", condition.Type))));
-        Observe(meter, "kvcluster_degraded", "1 while something is wrong, by the reason.", each =>
+        Observe(meter, "kvcluster_degraded", "1 while the cluster is degraded, by reason.", each =>
             ConditionsOf(each).Where(condition => condition is { Type: "Degraded", Status: "True" })
                 .Select(condition => One(each, 1, ("reason", condition.Reason))));
-        Observe(meter, "kvcluster_unavailable", "1 while no quorum serves, by the reason.", each =>
+        Observe(meter, "kvcluster_unavailable", "1 while the cluster has no quorum, by reason.", each =>
             ConditionsOf(each).Where(condition => condition is { Type: "Available", Status: "False" })
                 .Select(condition => One(each, 1, ("reason", condition.Reason))));
-        Observe(meter, "kvcluster_members_wanted", "Voters that are asked for.", each =>
+        Observe(meter, "kvcluster_members_wanted", "Desired number of voters (spec.replicas).", each =>
             [One(each, each.Spec.Replicas)]);
-        Observe(meter, "kvcluster_members", "Members that are here to stay or on their way.", each =>
+        Observe(meter, "kvcluster_members", "Number of members that have joined or are joining.", each =>
             [One(each, each.Status.Replicas ?? 0)]);
-        Observe(meter, "kvcluster_members_healthy", "Members that serve, learners among them.", each =>
+        Observe(meter, "kvcluster_members_healthy", "Number of healthy members.", each =>
             [One(each, MembersOf(each).Count(member => member.Healthy == true))]);
-        Observe(meter, "kvcluster_nodes", "Nodes that members run on.", each =>
+        Observe(meter, "kvcluster_nodes", "Number of Kubernetes nodes that members run on.", each =>
             [One(each, Distinct(MembersOf(each).Select(member => member.Node)))]);
-        Observe(meter, "kvcluster_zones", "Zones that members run in, as far as they are known.", each =>
+        Observe(meter, "kvcluster_zones", "Number of known zones that members run in.", each =>
             [One(each, Distinct(MembersOf(each).Select(member => member.Zone)))]);
         Observe(
             meter, "kvcluster_certificates_expire_timestamp_seconds",
-            "When the certificate ends that ends first; not there without certificates.", each =>
+            "Unix time of the earliest certificate expiry. Absent if the cluster has no certificates.", each =>
                 each.Status.CertificatesExpireAt is { } end ? [One(each, Seconds(end))] : []);
         ObserveBackups(meter);
     }
@@ -55,17 +55,17 @@ internal sealed class ClusterMetrics
     {
         Observe(
             meter, "kvcluster_backup_missing",
-            "1 while the schedule of snapshots has no good one that is recent, by the reason.", each =>
+            "1 while the snapshot schedule has no recent successful snapshot, by reason.", each =>
                 ConditionsOf(each)
                     .Where(condition => condition is { Type: SchedulePlan.ConditionType, Status: "False" })
                     .Select(condition => One(each, 1, ("reason", condition.Reason))));
         Observe(
             meter, "kvcluster_last_snapshot_timestamp_seconds",
-            "When the last good snapshot was done, of a schedule or by hand; not there without one.", each =>
+            "Unix time of the last successful snapshot, scheduled or manual. Absent if there is none.", each =>
                 LastSuccess(each) is { } last ? [One(each, Seconds(last))] : []);
         Observe(
             meter, "kvcluster_snapshots_failed",
-            "Snapshots that have failed since the last good one, and are still there.", each =>
+            "Number of existing KvSnapshots that failed after the last successful one.", each =>
             {
                 DateTime last = LastSuccess(each) ?? DateTime.MinValue;
                 return [One(each, SnapshotsOf(each, SnapshotReport.Failed).Count(failed => failed > last))];

@@ -4,22 +4,22 @@ namespace Kv.Operator.Hosting;
 
 internal static partial class Log
 {
-    [LoggerMessage(1, LogLevel.Information, "Decided on {Cluster}: {Reason}. {Message}")]
+    [LoggerMessage(1, LogLevel.Information, "{Cluster} ({Reason}): {Message}")]
     public static partial void Decided(ILogger logger, string cluster, string reason, string message);
 
-    [LoggerMessage(2, LogLevel.Warning, "Nothing can be done on {Cluster}: {Reason}. {Message}")]
+    [LoggerMessage(2, LogLevel.Warning, "{Cluster} needs attention ({Reason}): {Message}")]
     public static partial void Blocked(ILogger logger, string cluster, string reason, string message);
 
-    [LoggerMessage(3, LogLevel.Warning, "{Cluster} refused: {Message}")]
+    [LoggerMessage(3, LogLevel.Warning, "A request to cluster {Cluster} failed: {Message}")]
     public static partial void MemberRefused(ILogger logger, string cluster, string message);
 
-    [LoggerMessage(4, LogLevel.Information, "Started, version {Version}, for namespaces {Namespaces}.")]
+    [LoggerMessage(4, LogLevel.Information, "Started. Default node version: {Version}. Namespaces: {Namespaces}.")]
     public static partial void Started(ILogger logger, string version, string namespaces);
 
     [LoggerMessage(6, LogLevel.Warning,
-        "Lost {Count} {What}: the collector of telemetry does not take them, or not fast enough.")]
+        "Dropped {Count} {What}: the telemetry collector is unreachable, rejects them or is too slow.")]
     public static partial void LostTelemetry(ILogger logger, long count, string what);
 
-    [LoggerMessage(5, LogLevel.Critical, "Ended: {Message}")]
+    [LoggerMessage(5, LogLevel.Critical, "Exiting because of an error: {Message}")]
     public static partial void Failed(ILogger logger, string message);
 }

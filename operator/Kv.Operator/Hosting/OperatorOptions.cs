@@ -12,6 +12,21 @@ public sealed record OperatorOptions
 {
     private const string Prefix = "KV_OPERATOR_";
 
+    private const string Usage =
+        """
+        kv-operator manages KvCluster and KvSnapshot resources in Kubernetes.
+
+        Usage:
+          kv-operator [flags]                    Run the operator.
+          kv-operator crds [FOLDER]              Print the CRDs, or write them to FOLDER.
+          kv-operator schedule CRON [TIME-ZONE]  Print the next three run times of a snapshot schedule.
+          kv-operator probe URL                  Check a health endpoint; exit with 0 if it is healthy.
+
+        Every flag takes a value. It can also be set by an environment variable, such as KV_OPERATOR_LOG_FORMAT.
+
+        Flags of kv-operator:
+        """;
+
     /// <summary>Namespaces that are looked at; empty for all.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];
 
@@ -47,47 +62,47 @@ public sealed record OperatorOptions
     public OperatorDefaults Defaults { get; init; } = new();
 
     public static string Help { get; } = string.Join(
-        '\n', Table.Select(flag => $"  --{flag.Name,-22} {flag.Text}").Prepend("Flags of kv-operator:")) + "\n";
+        '\n', Table.Select(flag => $"  --{flag.Name,-22} {flag.Text}").Prepend(Usage)) + "\n";
 
     private static (string Name, string Text, Func<OperatorOptions, string, OperatorOptions> Set)[] Table =>
     [
-        ("namespaces", "Namespaces to look at, by commas; all if empty.", (options, text) => options with
+        ("namespaces", "Comma-separated namespaces to watch (default: all).", (options, text) => options with
         {
             Namespaces = text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),
         }),
-        ("health-address", "Where /healthz and /readyz are served (0.0.0.0:8081).",
+        ("health-address", "Listen address for /healthz and /readyz (default: 0.0.0.0:8081).",
             (options, text) => options with { HealthAddress = IPEndPoint.Parse(text) }),
-        ("metrics-address", "Where /metrics is served (0.0.0.0:8080).",
+        ("metrics-address", "Listen address for /metrics (default: 0.0.0.0:8080).",
             (options, text) => options with { MetricsAddress = IPEndPoint.Parse(text) }),
-        ("status-page", "Whether a page of all clusters is served beside /metrics, at / (true).",
+        ("status-page", "Serve the status page at / on the metrics address (default: true).",
             (options, text) => options with { HasStatusPage = bool.Parse(text) }),
-        ("leader-elect", "Whether several operators elect one that works (true).",
+        ("leader-elect", "Use leader election, so that only one replica is active (default: true).",
             (options, text) => options with { ElectsLeader = bool.Parse(text) }),
-        ("lease-namespace", "Namespace of the lease (the operator's own).",
+        ("lease-namespace", "Namespace of the leader election Lease (default: the operator's namespace).",
             (options, text) => options with { LeaseNamespace = text }),
-        ("kubeconfig", "Kubeconfig, if not from the usual places.",
+        ("kubeconfig", "Path to a kubeconfig (default: $KUBECONFIG, ~/.kube/config or the pod's service account).",
             (options, text) => options with { KubeConfig = text }),
-        ("workers", "Clusters that are worked on at the same time (8).",
+        ("workers", "Number of clusters reconciled concurrently (default: 8).",
             (options, text) => options with { Workers = Number(text, 1, 256) }),
-        ("qps", "Requests a second to the API (50).",
+        ("qps", "Maximum sustained requests per second to the API server (default: 50).",
             (options, text) => options with { QueriesPerSecond = Number(text, 1, 10_000) }),
-        ("burst", "Requests at once to the API (100).",
+        ("burst", "Maximum burst of requests to the API server (default: 100).",
             (options, text) => options with { Burst = Number(text, 1, 10_000) }),
-        ("log-format", "json or text (json).", (options, text) => options with
+        ("log-format", "Log format: json or text (default: json).", (options, text) => options with
         {
             LogsJson = text switch { "json" => true, "text" => false, _ => throw new FormatException() },
         }),
-        ("roll-deadline", "Seconds until a pod with new settings that does not serve stops the roll (600).",
+        ("roll-deadline", "Seconds an updated pod may stay unhealthy before RolloutStalled is reported (default: 600).",
             (options, text) => options with { RollDeadline = TimeSpan.FromSeconds(Number(text, 1, 86_400)) }),
-        ("trust-settling", "Seconds between the steps of a change of certificate authority (300).",
+        ("trust-settling", "Seconds to wait between the steps of a CA rotation (default: 300).",
             (options, text) => options with { TrustSettling = TimeSpan.FromSeconds(Number(text, 1, 86_400)) }),
-        ("image-repository", "Images of the node, without tag.",
+        ("image-repository", "Repository of the kv-node image, without a tag.",
             (options, text) => options with { Defaults = options.Defaults with { ImageRepository = text } }),
-        ("default-version", "Version of clusters that name none.",
+        ("default-version", "kv-node version for new clusters that set neither spec.version nor spec.image.",
             (options, text) => options with { Defaults = options.Defaults with { DefaultVersion = text } }),
-        ("cluster-domain", "What names of Services end in (cluster.local).",
+        ("cluster-domain", "DNS domain of the Kubernetes cluster (default: cluster.local).",
             (options, text) => options with { Defaults = options.Defaults with { ClusterDomain = text } }),
-        ("member-address", "Address that members listen on (0.0.0.0); another restarts them one by one.",
+        ("member-address", "Address that members listen on; a change restarts them one by one (default: 0.0.0.0).",
             (options, text) => options with { Defaults = options.Defaults with { MemberAddress = text } }),
     ];
 
@@ -110,13 +125,13 @@ public sealed record OperatorOptions
             string name = parts[0].TrimStart('-');
             var flag = Table.FirstOrDefault(flag => flag.Name == name && parts[0].StartsWith('-'));
             if (flag.Set is null)
-                found.Add($"{parts[0]} is no flag of this program.");
+                found.Add($"Unknown flag {parts[0]}.");
             else if (parts.Length == 2)
                 options = Apply(options, parts[0], parts[1], flag.Set, found);
             else if (++index < arguments.Count)
                 options = Apply(options, parts[0], arguments[index], flag.Set, found);
             else
-                found.Add($"{parts[0]} lacks its value.");
+                found.Add($"The flag {parts[0]} needs a value.");
         }
 
         faults = found;
@@ -136,7 +151,7 @@ public sealed record OperatorOptions
         }
         catch (FormatException)
         {
-            faults.Add($"{name} cannot be '{value}'.");
+            faults.Add($"Invalid value '{value}' for {name}.");
             return options;
         }
     }

@@ -42,7 +42,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
             bool isAboutTrust = IsAboutTrust(refused);
             bool isShutOut = !isAboutTrust && IsShutOut(member, refused);
             string detail = (isAboutTrust ? InnermostOf(refused).Message : refused.Status.Detail).Split('\n')[0];
-            string hint = isShutOut ? " It may not trust the certificate that it is shown." : "";
+            string hint = isShutOut ? " The member may not trust the operator's client certificate." : "";
             throw new MemberCallException($"{detail}{hint} ({refused.StatusCode})", refused)
             {
                 IsUntrusted = isAboutTrust || isShutOut,
@@ -75,12 +75,12 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
                 new MemberAddRequest { PeerURLs = { peerUrl }, IsLearner = true }, options), ChangeLimit, stop);
 
     public Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken stop) =>
-        ChangeAsync(member, $"promote {id:x}", (invoker, options) =>
+        ChangeAsync(member, $"promote member {id:x}", (invoker, options) =>
             new Cluster.ClusterClient(invoker).MemberPromoteAsync(
                 new MemberPromoteRequest { ID = id }, options), ChangeLimit, stop);
 
     public Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken stop) =>
-        ChangeAsync(member, $"remove {id:x}", (invoker, options) =>
+        ChangeAsync(member, $"remove member {id:x}", (invoker, options) =>
             new Cluster.ClusterClient(invoker).MemberRemoveAsync(
                 new MemberRemoveRequest { ID = id }, options), ChangeLimit, stop);
 
@@ -96,7 +96,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
                 new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, options), ChangeLimit, stop);
         try
         {
-            await ChangeAsync(member, "give up history", (invoker, options) =>
+            await ChangeAsync(member, "compact the key history", (invoker, options) =>
                 new KV.KVClient(invoker).CompactAsync(
                     new CompactionRequest { Revision = now.Header.Revision, Physical = true },
                     options), StoreLimit, stop);
@@ -111,14 +111,14 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
     public Task DefragmentAsync(MemberEndpoint member, CancellationToken stop) =>
         ChangeAsync(
             member,
-            "shorten the store",
+            "defragment its database",
             (invoker, options) => new Maintenance.MaintenanceClient(invoker).DefragmentAsync(
                 new DefragmentRequest(), options),
             StoreLimit,
             stop);
 
     public Task DisarmAsync(MemberEndpoint member, AlarmFound alarm, CancellationToken stop) =>
-        ChangeAsync(member, $"lift the alarm {alarm.Kind}", (invoker, options) =>
+        ChangeAsync(member, $"disarm the {alarm.Kind} alarm", (invoker, options) =>
             new Maintenance.MaintenanceClient(invoker).AlarmAsync(
                 new AlarmRequest
                 {

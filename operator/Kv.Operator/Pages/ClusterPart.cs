@@ -33,9 +33,9 @@ internal sealed class ClusterPart(V1KvCluster cluster, IReadOnlyList<V1KvSnapsho
     private Markup Doing(ClusterState state)
     {
         if (state == ClusterState.New)
-            return Markup.Of($"""<p class="doing">The operator has not looked at this cluster yet.</p>""");
+            return Markup.Of($"""<p class="doing">The operator has not reconciled this cluster yet.</p>""");
         Markup since = _status.Operation?.StartedAt is { } started
-            ? Markup.Of($""" <span class="since">(begun {Shown.Time(started)})</span>""")
+            ? Markup.Of($""" <span class="since">(started {Shown.Time(started)})</span>""")
             : Markup.Empty;
         string what = cluster.DeletionTimestamp() is null ? _status.Phase ?? "" : "Deleting";
         Markup why = string.IsNullOrEmpty(_status.Message) ? Markup.Empty : Markup.Of($" {_status.Message}");
@@ -61,7 +61,7 @@ internal sealed class ClusterPart(V1KvCluster cluster, IReadOnlyList<V1KvSnapsho
             return Markup.Empty;
         Markup message = condition.Message == _status.Message ? Markup.Empty : Markup.Of($": {condition.Message}");
         Markup when = Shown.Time(condition.LastTransitionTime);
-        return Markup.Of($"""<p class="why">Reason <code>{condition.Reason}</code>, seen {when}{message}</p>""");
+        return Markup.Of($"""<p class="why">Reason <code>{condition.Reason}</code>, reported {when}{message}</p>""");
     }
 
     private Markup Upgrade()
@@ -81,8 +81,8 @@ internal sealed class ClusterPart(V1KvCluster cluster, IReadOnlyList<V1KvSnapsho
     private Markup Recovery() => _status.Recovery is { } recovery
         ? Markup.Of(
             $"""
-            <p>Recovery {recovery.Number ?? 0}, begun {Shown.Time(recovery.StartedAt)}, is at the step
-            <strong>{recovery.Step}</strong>. It was asked for as <code>{recovery.Request}</code>.</p>
+            <p>Recovery {recovery.Number ?? 0}, started {Shown.Time(recovery.StartedAt)}, is at step
+            <strong>{recovery.Step}</strong>. The request was <code>{recovery.Request}</code>.</p>
             """)
         : Markup.Empty;
 
@@ -96,20 +96,20 @@ internal sealed class ClusterPart(V1KvCluster cluster, IReadOnlyList<V1KvSnapsho
         string service = $"{scheme}://{Names.ClientServiceOf(cluster.Name())}.{cluster.Namespace()}.svc:2379";
         var facts = new List<(string Name, Markup Value)>
         {
-            ("Serving", Markup.Of($"{_status.ReadyReplicas ?? 0} of {cluster.Spec.Replicas} voters")),
+            ("Ready", Markup.Of($"{_status.ReadyReplicas ?? 0} of {cluster.Spec.Replicas} voters")),
             ("Leader", Shown.Text(_status.Leader)),
             ("Version", Shown.Text(_status.Version)),
             ("Endpoint", Shown.Code(service)),
-            ("Cluster id", Shown.Code(_status.ClusterId)),
+            ("Cluster ID", Shown.Code(_status.ClusterId)),
         };
         if (cluster.Spec.Snapshots is not null)
         {
-            facts.Add(("Last good snapshot", Shown.Time(_status.Snapshots?.LastSuccess)));
+            facts.Add(("Last successful snapshot", Shown.Time(_status.Snapshots?.LastSuccess)));
             facts.Add(("Next snapshot", Shown.Time(_status.Snapshots?.NextRun)));
         }
 
         if (_status.CertificatesExpireAt is { } expiry)
-            facts.Add(("Certificates end", Shown.Time(expiry)));
+            facts.Add(("Certificates expire", Shown.Time(expiry)));
         if (_status.LastRecovery is { } last)
             facts.Add(("Last recovery", Markup.Of($"{Shown.Time(last.EndedAt)}: {last.Outcome}")));
         IEnumerable<Markup> lines = facts.Select(fact =>
@@ -127,8 +127,8 @@ internal sealed class ClusterPart(V1KvCluster cluster, IReadOnlyList<V1KvSnapsho
             return Markup.Empty;
         return Tables.Of(
             $"{Id}-foreign",
-            $"Members of {Name} that belong to the etcd cluster it takes over",
-            ["Name", "Role", "Serves", "Version", "Peer URL"],
+            $"Original etcd members of {Name}",
+            ["Name", "Role", "Healthy", "Version", "Peer URL"],
             members.Select(member => new[]
             {
                 Shown.Text(member.Name ?? member.Id),

@@ -39,10 +39,10 @@ public static class ClusterStates
     public static string TextOf(ClusterState state) => state switch
     {
         ClusterState.Down => "No quorum",
-        ClusterState.Invalid => "Invalid specification",
+        ClusterState.Invalid => "Invalid spec",
         ClusterState.Degraded => "Degraded",
         ClusterState.Working => "In progress",
-        ClusterState.New => "Not looked at yet",
+        ClusterState.New => "Not reconciled yet",
         ClusterState.Paused => "Paused",
         _ => "Healthy",
     };

@@ -1,12 +1,13 @@
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Planning;
 
 namespace Kv.Operator.Pages;
 
 /// <summary>The members of a cluster, a line for each.</summary>
 internal sealed class MemberTable(V1KvCluster cluster)
 {
-    private static readonly string[] Columns = ["Member", "Role", "Serves", "Version", "Store", "Node", "State"];
+    private static readonly string[] Columns = ["Member", "Role", "Healthy", "Version", "Database", "Node", "State"];
 
     public Markup Write(string id, string caption, IList<KvMemberStatus> members) =>
         Tables.Of(id, caption, Columns, members.Select(Row));
@@ -33,7 +34,7 @@ internal sealed class MemberTable(V1KvCluster cluster)
         return Markup.Of(
             $"""
             <meter min="0" max="{quota}" low="{quota / 10 * 8}" high="{quota / 10 * 9}" optimum="0" value="{size}"
-            aria-label="Store of {member.Name}"></meter> <span class="size">{of}{inUse}</span>
+            aria-label="Database size of {member.Name}"></meter> <span class="size">{of}{inUse}</span>
             """);
     }
 
@@ -47,10 +48,14 @@ internal sealed class MemberTable(V1KvCluster cluster)
         IEnumerable<Markup> alarms = (member.Alarms ?? []).Select(alarm =>
             Markup.Of($""" <span class="no">{Signs.Bad}Alarm {alarm}</span>"""));
         Markup silent = member.SilentSince is { } since
-            ? Markup.Of($", went silent {Shown.Time(since)}")
+            ? Markup.Of($", became unhealthy {Shown.Time(since)}")
             : Markup.Empty;
         Markup restarts = member.Restarts is > 0 and { } count ? Markup.Of($", restarts: {count}") : Markup.Empty;
-        Markup why = member.Reason is { Length: > 0 } reason ? Markup.Of($": {reason}") : Markup.Empty;
-        return Markup.Of($"{member.Phase}{why}{silent}{restarts}{alarms}");
+
+        // "Ready" only means that the member has joined, and would mislead next to an unhealthy one.
+        bool hasJoined = member.Phase == nameof(MemberPhase.Ready);
+        string? phase = hasJoined ? "Joined" : member.Phase;
+        Markup why = !hasJoined && member.Reason is { Length: > 0 } reason ? Markup.Of($". {reason}") : Markup.Empty;
+        return Markup.Of($"{phase}{silent}{restarts}{why}{alarms}");
     }
 }

@@ -25,7 +25,7 @@ internal static class PageAssets
     {
         Assembly assembly = typeof(PageAssets).Assembly;
         using Stream stream = assembly.GetManifestResourceStream($"Kv.Operator.Pages.{name}")
-            ?? throw new InvalidOperationException($"The program lacks its part {name}.");
+            ?? throw new InvalidOperationException($"The embedded resource {name} is missing.");
         using var reader = new StreamReader(stream, Encoding.UTF8);
         return reader.ReadToEnd();
     }

@@ -58,7 +58,7 @@ internal sealed class PageView
         <p id="news" class="unseen" role="status"></p>
         <main id="parts">
         {Parts.Select(part => part.Element)}</main>
-        <footer><p>As the status of each KvCluster says. The same: <code>kubectl describe kvc NAME</code>.</p></footer>
+        <footer><p>For the full status of a cluster, run <code>kubectl describe kvc NAME</code>.</p></footer>
         {PageAssets.Script}
         </body>
         </html>

@@ -10,7 +10,7 @@ internal static class Shown
 
     /// <summary>What stands where nothing is known; read out as a word.</summary>
     public static Markup Nothing { get; } = Markup.Of(
-        $"""<span class="none">–<span class="unseen">not known</span></span>""");
+        $"""<span class="none">–<span class="unseen">unknown</span></span>""");
 
     /// <summary>A moment in UTC. A script makes of it how long ago that is, and keeps this as its title.</summary>
     public static Markup Time(DateTime? time)

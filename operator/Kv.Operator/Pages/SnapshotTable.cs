@@ -13,7 +13,7 @@ internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1K
     private const int RowsMax = 5;
 
     private static readonly string[] Columns =
-        ["Snapshot", "Phase", "When", "Revision", "Size", "Verified", "Where or why"];
+        ["Snapshot", "Phase", "When", "Revision", "Size", "Verified", "Location or message"];
 
     public Markup Write()
     {

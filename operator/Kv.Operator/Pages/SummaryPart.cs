@@ -29,16 +29,16 @@ internal sealed class SummaryPart(PageScene scene, int shown)
 
     private Markup Process()
     {
-        string part = scene.Leads ? "This operator leads" : "This operator stands by; another leads";
+        string part = scene.Leads ? "This operator is the leader" : "This operator is on standby";
         string where = scene.Namespaces.Count == 0
             ? "all namespaces"
             : $"the namespaces {string.Join(", ", scene.Namespaces)}";
         Markup trouble = scene.Trouble is { } text
-            ? Markup.Of($"""<p class="note no">{Signs.Bad}This operator is not well: {text}</p>""")
+            ? Markup.Of($"""<p class="note no">{Signs.Bad}This operator is unhealthy: {text}</p>""")
             : Markup.Empty;
         return Markup.Of(
             $"""
-            <p class="process">{part}. It looks at {where}; clusters run {scene.DefaultVersion} by default.</p>{trouble}
+            <p class="process">{part}. It watches {where}. Default node version: {scene.DefaultVersion}.</p>{trouble}
             """);
     }
 
@@ -58,7 +58,7 @@ internal sealed class SummaryPart(PageScene scene, int shown)
         string clusters = scene.Clusters.Count == 1 ? "cluster" : "clusters";
         return Markup.Of(
             $"""
-            <p>{scene.Clusters.Count} {clusters}, {serving} of {members} members serve.</p>
+            <p>{scene.Clusters.Count} {clusters}, {serving} of {members} members healthy.</p>
             <ul class="counts">{lines}</ul>
             """);
     }
@@ -70,15 +70,15 @@ internal sealed class SummaryPart(PageScene scene, int shown)
         if (!scene.AreCachesFilled)
         {
             return Markup.Of(
-                $"""<p class="note">The clusters have not been read yet. Nothing is known before that.</p>""");
+                $"""<p class="note">The operator is still loading the list of clusters.</p>""");
         }
 
         return Markup.Of(
             $"""
             <div class="empty"><h2>There are no clusters yet</h2>
-            <p>Five lines make one:</p>
+            <p>To create one, run:</p>
             <pre id="first" tabindex="0"><code>{FirstCluster}</code></pre>
-            <p>It appears here as soon as it is there.</p></div>
+            <p>The new cluster appears here automatically.</p></div>
             """);
     }
 
@@ -89,7 +89,7 @@ internal sealed class SummaryPart(PageScene scene, int shown)
             ? Markup.Empty
             : Markup.Of(
                 $"""
-                <p class="note">{left} more, none of them worse, are not shown:
+                <p class="note">{left} more not shown; clusters with problems come first. To list all, run
                 <code>kubectl get kvc -A</code>.</p>
                 """);
     }

@@ -77,7 +77,7 @@
     source.onopen = () => { live.textContent = 'Live'; };
     source.addEventListener('parts', event => update(JSON.parse(event.data)));
     source.onerror = () => {
-      live.textContent = 'Not live: trying again';
+      live.textContent = 'Not live: reconnecting';
       if (source.readyState === EventSource.CLOSED) setTimeout(connect, retryMs);
     };
   }

@@ -49,8 +49,7 @@ public sealed record RecoveryRequest(string Text)
         }
 
         if (request.Survivor.Length > 0 == request.Snapshot.Length > 0)
-            return request with { Problem =
-                $"The recover annotation must name either a survivor or a snapshot. {Form}." };
+            return request with { Problem = $"The recover annotation needs one survivor or one snapshot. {Form}." };
         return confirmed == clusterUid
             ? request
             : request with

@@ -57,7 +57,7 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
         CancellationToken stop)
     {
         MemberEndpoint Spokesman() =>
-            seen.Spokesman() ?? throw new MemberCallException("Nobody answers for the cluster.");
+            seen.Spokesman() ?? throw new MemberCallException("No member of the cluster responds.");
         return action switch
         {
             ClusterAction.AddLearner add => calls.AddLearnerAsync(Spokesman(), layout.PeerUrlOf(add.Member), stop),
@@ -103,7 +103,7 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
     }
 
     private static MemberEndpoint EndpointOf(Observation seen, string member) =>
-        seen.EndpointOf(member) ?? throw new MemberCallException($"{member} has no address.");
+        seen.EndpointOf(member) ?? throw new MemberCallException($"The member {member} has no address.");
 
     private Task CreatePodAsync(
         ClusterLayout layout, Observation seen, ClusterAction.CreatePod create, CancellationToken stop)

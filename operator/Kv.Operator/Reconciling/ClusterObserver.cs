@@ -129,7 +129,7 @@ public sealed class ClusterObserver(
                 stranded.Add(read.Member);
             found.Add(isStranded is not null ? read : read with
             {
-                TroubleText = $"{read.TroubleText} (the operator may not see whether the node of its volume is gone)",
+                TroubleText = $"{read.TroubleText} (the operator lacks permission to look up the volume's node)",
             });
         }
 

@@ -78,11 +78,11 @@ public static class FoundReader
             case "CrashLoopBackOff" when ended?.Reason == "OOMKilled":
                 return (PodTrouble.OutOfMemory, "it ran out of memory; check the memory limit in spec.resources");
             case "CrashLoopBackOff":
-                return (PodTrouble.Crashing, CrashText(ended));
+                return (PodTrouble.Crashing, CrashText("it", ended));
         }
 
         return container is { Ready: false, State.Running: null } && ended is { ExitCode: not 0 }
-            ? (PodTrouble.Crashing, CrashText(ended))
+            ? (PodTrouble.Crashing, CrashText("it", ended))
             : (PodTrouble.None, "");
     }
 
@@ -95,17 +95,16 @@ public static class FoundReader
     private static string InitText(V1ContainerStatus step) =>
         step.State?.Waiting is { Reason: "CreateContainerConfigError" or "CreateContainerError" } waiting
             ? $"its init container {step.Name} cannot be created: {waiting.Message}"
-            : $"{step.Name}: {CrashText(EndOf(step))}";
+            : CrashText($"its init container {step.Name}", EndOf(step));
 
     private static V1ContainerStateTerminated? EndOf(V1ContainerStatus step) =>
         step.State?.Terminated ?? step.LastState?.Terminated;
 
-    private static string CrashText(V1ContainerStateTerminated? ended)
+    private static string CrashText(string subject, V1ContainerStateTerminated? ended)
     {
-        const int TextMax = 200;
         string code = (ended?.ExitCode ?? 0).ToString(CultureInfo.InvariantCulture);
-        string last = (ended?.Message ?? "").TrimEnd().Split('\n')[^1];
-        return $"it ends with code {code}" + (last.Length == 0 ? "" : $": {last[..Math.Min(TextMax, last.Length)]}");
+        string error = ContainerError.Of(ended?.Message);
+        return $"{subject} exited with code {code}" + (error.Length == 0 ? "; see its log" : $": {error}");
     }
 
     private static long BytesOf(IDictionary<string, ResourceQuantity>? amounts) =>

@@ -91,8 +91,8 @@ public sealed class SharedObjectsKeeper(IKubernetesClient client)
         {
             throw new ObstacleException(
                 Obstacle.ForeignObject,
-                $"A {wanted.Kind} named {wanted.Name()} exists that does not belong to this cluster. " +
-                "Delete or rename it.");
+                $"The {wanted.Kind} {wanted.Name()} already exists and does not belong to this cluster. " +
+                "Delete it, or give the KvCluster another name.");
         }
 
         await client.ApplyAsync(wanted, Names.FieldManager, stop);

@@ -31,7 +31,7 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             return await FindAsync(layout, name, wanted.BumpRevision, stop);
         return wanted.Location is { } location
             ? await CheckAsync(layout, SourceOf(location, wanted.BumpRevision), stop)
-            : (null, "spec.bootstrap.fromSnapshot names no snapshot.");
+            : (null, "spec.bootstrap.fromSnapshot must set name or location.");
     }
 
     private async Task<(RestoreSource? Source, string? Problem)> FindAsync(
@@ -39,16 +39,16 @@ public sealed class SnapshotFinder(IKubernetesClient client)
     {
         V1KvSnapshot? snapshot = await client.GetAsync<V1KvSnapshot>(name, layout.Namespace, stop);
         if (snapshot is null)
-            return (null, $"There is no KvSnapshot {name} in this namespace.");
+            return (null, $"The KvSnapshot {name} does not exist in this namespace.");
         if (snapshot.Status is not { Phase: SnapshotReport.Done, Location.Length: > 0 })
         {
-            string phase = snapshot.Status?.Phase is { Length: > 0 } known ? known : "not begun";
-            return (null, $"The KvSnapshot {name} is not done: {phase}.");
+            string phase = snapshot.Status?.Phase is { Length: > 0 } known ? known : "not started";
+            return (null, $"The KvSnapshot {name} cannot be restored because it is not Done (phase: {phase}).");
         }
 
         return SourceOf(snapshot, bump) is { } source
             ? await CheckAsync(layout, source, stop)
-            : (null, $"The KvSnapshot {name} is at {snapshot.Status.Location}, which is not understood.");
+            : (null, $"The KvSnapshot {name} has an invalid location, {snapshot.Status.Location}.");
     }
 
     private async Task<(RestoreSource? Source, string? Problem)> CheckAsync(
@@ -57,7 +57,7 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         if (source.ClaimName is { } claim &&
             await client.GetAsync<V1PersistentVolumeClaim>(claim, layout.Namespace, stop) is null)
         {
-            return (null, $"There is no PersistentVolumeClaim {claim}, which is to hold the snapshot.");
+            return (null, $"The snapshot's PersistentVolumeClaim {claim} does not exist.");
         }
 
         if (source.CredentialsSecret is not { } secretName)
@@ -68,10 +68,10 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             .. S3Access.SecretKeys.Where(key => secret?.Data?.ContainsKey(key) != true),
         ];
         if (secret is null)
-            return (null, $"There is no Secret {secretName} with the credentials of the snapshot's store.");
+            return (null, $"The Secret {secretName} with the snapshot's S3 credentials does not exist.");
         return missing.Length == 0
             ? (source, null)
-            : (null, $"The Secret {secretName} lacks {string.Join(" and ", missing)}.");
+            : (null, $"The Secret {secretName} is missing {string.Join(" and ", missing)}.");
     }
 
     internal static RestoreSource SourceOf(SnapshotLocation location, long bump) => location switch

@@ -70,8 +70,9 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls)
             return new SourceFound(id)
             {
                 Obstacle = Obstacle.EtcdIsAnother,
-                Trouble = $"{another.Endpoint.Address} is of the cluster {theirs}, and not of " +
-                    $"{StatusRecord.FormatId(id)}.",
+                Trouble =
+                    $"{another.Endpoint.Address} belongs to the etcd cluster {theirs}, not to " +
+                    $"{StatusRecord.FormatId(id)}. Check spec.bootstrap.fromEtcd.endpoints.",
             };
         }
 
@@ -82,7 +83,9 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls)
             return new SourceFound(id)
             {
                 Obstacle = Obstacle.EtcdUnsupported,
-                Trouble = $"The etcd cluster runs {unknown.Version}; clusters of etcd {known} can be adopted.",
+                Trouble =
+                    $"The etcd cluster runs version {unknown.Version}, which cannot be adopted. " +
+                    $"Supported versions: {known}.",
             };
         }
 
@@ -93,7 +96,9 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls)
             return new SourceFound(id)
             {
                 Obstacle = fault.IsUntrusted ? Obstacle.EtcdUntrusted : Obstacle.EtcdUnreachable,
-                Trouble = $"Nobody of the etcd cluster answers; {silent.Endpoint.Address}: {fault.Message}",
+                Trouble =
+                    "The operator cannot connect to the etcd cluster. Check spec.bootstrap.fromEtcd. " +
+                    $"Error from {silent.Endpoint.Address}: {fault.Message}",
             };
         }
 
@@ -102,7 +107,7 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls)
             ? new SourceFound(id)
             {
                 Obstacle = Obstacle.EtcdUnreachable,
-                Trouble = "Those of the etcd cluster who answer have no quorum behind them.",
+                Trouble = "The etcd members that respond have no quorum. Repair the etcd cluster first.",
             }
             : new SourceFound(id);
     }
@@ -117,12 +122,12 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls)
             return found;
 
         string what = layout.HasPeerTls
-            ? "plain text, and ours would speak TLS: make this KvCluster anew without spec.tls.peer."
-            : "TLS: make this KvCluster anew with spec.tls.peer, and certificates of their authority.";
+            ? "does not use TLS. Recreate this KvCluster without spec.tls.peer."
+            : "uses TLS. Recreate this KvCluster with spec.tls.peer and certificates from etcd's peer CA.";
         return found with
         {
             Obstacle = Obstacle.EtcdUntrusted,
-            Trouble = $"The members of the etcd cluster reach each other at {other.PeerUrl}: they speak {what}",
+            Trouble = $"The etcd cluster's peer URL {other.PeerUrl} {what}",
         };
     }
 
@@ -180,10 +185,10 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls)
             secret.Data is { } data && data.TryGetValue(key, out byte[]? bytes) ? Encoding.UTF8.GetString(bytes) : "";
         var trust = new MemberTrust(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
         if (trust.Authorities.Length == 0)
-            return (null, $"The Secret {name} lacks ca.crt.");
+            return (null, $"The Secret {name} is missing ca.crt.");
         return trust.Certificate.Length > 0 == trust.Key.Length > 0
             ? (trust, null)
-            : (null, $"The Secret {name} has one of tls.crt and tls.key only.");
+            : (null, $"The Secret {name} must have both tls.crt and tls.key, or neither.");
     }
 
     private sealed record Asked(MemberEndpoint Endpoint, MemberReport? Report, MemberCallException? Fault);

@@ -45,11 +45,11 @@ public static class WantedReader
     {
         KvClusterSpec spec = layout.Spec;
         if (spec.Replicas is < 1 or > 9)
-            return $"spec.replicas is {spec.Replicas}; allowed are 1 to 9.";
+            return $"spec.replicas is {spec.Replicas}, but must be between 1 and 9.";
         if (spec is { Image: not null, Version: not null })
-            return "spec.image and spec.version are both given; an image names its own version.";
+            return "spec.image and spec.version are both set. Set only one of them.";
         if (layout.Name.Length > 40)
-            return "metadata.name has more than 40 characters.";
+            return "metadata.name must have at most 40 characters.";
         return ProblemOfQuantity("spec.storage.size", spec.Storage.Size)
             ?? ProblemOfQuantity("spec.storage.quota", spec.Storage.Quota)
             ?? ProblemOfQuantity("spec.defragmentation.threshold", spec.Defragmentation?.Threshold)
@@ -64,7 +64,7 @@ public static class WantedReader
             return null;
         bool isAmount = ResourceQuantity.TryParse(text, out ResourceQuantity? amount) &&
             amount!.ToDecimal() is >= 1 and <= long.MaxValue;
-        return isAmount ? null : $"{field} is '{text}'; an amount of bytes such as 10Gi is needed.";
+        return isAmount ? null : $"{field} is '{text}', but must be a size such as 10Gi.";
     }
 
     private static string? ProblemOfAffinity(ClusterLayout layout)
@@ -76,7 +76,7 @@ public static class WantedReader
         }
         catch (JsonException wrong)
         {
-            return $"spec.scheduling.affinity is not as in a pod: {wrong.Message}";
+            return $"spec.scheduling.affinity is not a valid affinity: {wrong.Message}";
         }
     }
 
@@ -85,24 +85,24 @@ public static class WantedReader
         if (source is null)
             return null;
         if (source.Endpoints.Count == 0)
-            return "spec.bootstrap.fromEtcd.endpoints is empty.";
+            return "spec.bootstrap.fromEtcd.endpoints is empty. Add at least one client URL.";
         string? wrong = source.Endpoints.FirstOrDefault(each =>
             !Uri.TryCreate(each, UriKind.Absolute, out Uri? url) || url.Scheme is not ("http" or "https"));
         return wrong is null
             ? null
-            : $"spec.bootstrap.fromEtcd.endpoints has '{wrong}'; a URL such as http://10.0.0.7:2379 is needed.";
+            : $"spec.bootstrap.fromEtcd.endpoints contains '{wrong}'. Use a URL such as http://10.0.0.7:2379.";
     }
 
     private static string? ProblemOfTls(TlsSpec? tls)
     {
         if (tls?.Client is { Issuer: CertificateIssuer.Secret, SecretName: null })
-            return "spec.tls.client.secretName is needed when the issuer is Secret.";
+            return "spec.tls.client.secretName is required when the issuer is Secret.";
         if (tls?.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: null })
-            return "spec.tls.client.issuerRef is needed when the issuer is CertManager.";
+            return "spec.tls.client.issuerRef is required when the issuer is CertManager.";
         if (tls?.Peer is { Issuer: CertificateIssuer.CertManager, IssuerRef: null })
-            return "spec.tls.peer.issuerRef is needed when the issuer is CertManager.";
+            return "spec.tls.peer.issuerRef is required when the issuer is CertManager.";
         return tls?.Peer is { Issuer: CertificateIssuer.Secret, SecretName: null }
-            ? "spec.tls.peer.secretName is needed when the issuer is Secret."
+            ? "spec.tls.peer.secretName is required when the issuer is Secret."
             : null;
     }
 

@@ -21,13 +21,15 @@ internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
         string cause = CauseOf(snapshots);
         DateTime? newest = NewestOf(snapshots);
         if (newest is null && lastSuccess is { } gone)
-            return Say("False", "NoneLeft", $"The last good snapshot was of {gone:u}, and is there no more.{cause}");
-        string last = newest is { } time ? $"The last good snapshot is of {time:u}" : "There is none yet";
+            return Say("False", "NoneLeft", $"The last successful snapshot, from {gone:u}, no longer exists.{cause}");
+        string last = newest is { } time
+            ? $"The last successful snapshot is from {time:u}"
+            : "No snapshot has succeeded";
         if (staleAt <= now)
-            return Say("False", "TooOld", $"{last}, and two runs have passed since.{cause}");
+            return Say("False", "TooOld", $"{last}. At least two scheduled runs have passed.{cause}");
         return newest is null
-            ? Say("False", "NoneYet", $"No snapshot of the schedule is done yet.{cause}")
-            : Say("True", "Recent", "The last good snapshot is no older than two runs.");
+            ? Say("False", "NoneYet", $"No scheduled snapshot has succeeded yet.{cause}")
+            : Say("True", "Recent", "The last successful snapshot is less than two schedule intervals old.");
     }
 
     public V1Condition Refuse(string message) => Say("False", "InvalidSchedule", message);
@@ -44,7 +46,7 @@ internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
             .OrderBy(each => each.CreationTimestamp()).ThenBy(each => each.Name(), StringComparer.Ordinal)
             .LastOrDefault();
         return last?.Status is { Phase: SnapshotReport.Pending or SnapshotReport.Failed, Message.Length: > 0 } status
-            ? $" {last.Name()} is {status.Phase}: {status.Message}"
+            ? $" The KvSnapshot {last.Name()} is in phase {status.Phase}: {status.Message}"
             : "";
     }
 

@@ -62,6 +62,6 @@ internal readonly record struct CronField(ulong Bits, bool IsAny)
                 : throw Bad(word);
 
         FormatException Bad(string part) =>
-            new($"'{part}' cannot be a {what}: a number from {minimum} to {maximum}, a range, or * is needed");
+            new($"'{part}' is not a valid {what}: use a number from {minimum} to {maximum}, a range, or *");
     }
 }

@@ -45,15 +45,15 @@ public sealed class CronSchedule
         if (fields.Length != 5)
         {
             throw new FormatException(
-                $"'{text}' has {fields.Length} fields; five are needed: minute, hour, day, month, day of the week");
+                $"'{text}' has {fields.Length} fields, but needs five: minute, hour, day, month, day of the week");
         }
 
         TimeZoneInfo? zone = TimeZoneInfo.Utc;
         if (timeZone is not null && !TimeZoneInfo.TryFindSystemTimeZoneById(timeZone, out zone))
-            throw new FormatException($"'{timeZone}' is no time zone that is known here");
+            throw new FormatException($"'{timeZone}' is not a known time zone");
         var schedule = new CronSchedule(fields, zone);
         return schedule.Next(DateTimeOffset.UnixEpoch.AddYears(30)) is null
-            ? throw new FormatException($"'{text}' never comes: there is no such day")
+            ? throw new FormatException($"'{text}' never runs: there is no such date")
             : schedule;
     }
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Models;
+using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Snapshots;
 
@@ -31,16 +32,16 @@ public sealed record JobAnswer(long? Revision, long? Size, string? Sha256, bool 
     {
         if (state?.Terminated is { ExitCode: not 0 } ended)
         {
-            return ended.Message is { Length: > 0 } text
-                ? text.Trim()
-                : $"its process ended with {ended.ExitCode} ({ended.Reason})";
+            return ContainerError.Of(ended.Message) is { Length: > 0 } text
+                ? text
+                : $"its container exited with code {ended.ExitCode} ({ended.Reason})";
         }
 
         if (state?.Waiting is { Reason: not (null or "ContainerCreating" or "PodInitializing") } waiting)
-            return $"its pod waits: {waiting.Reason} {waiting.Message}".TrimEnd();
+            return $"its pod cannot start ({waiting.Reason}): {waiting.Message}".TrimEnd(':', ' ');
         return pod.Status.Conditions?
             .FirstOrDefault(each => each is { Type: "PodScheduled", Status: "False" }) is { } unscheduled
-            ? $"its pod cannot be placed: {unscheduled.Message}"
+            ? $"its pod cannot be scheduled: {unscheduled.Message}"
             : null;
     }
 

@@ -119,7 +119,7 @@ internal sealed record SchedulePlan(
         foreach (string? text in new[] { spec.Deadline, spec.Retention?.KeepFor })
         {
             if (text is not null && SpanText.Parse(text) is null)
-                throw new FormatException($"'{text}' is no time span such as 90m, 12h or 30d");
+                throw new FormatException($"'{text}' is not a duration such as 90m, 12h or 30d");
         }
     }
 

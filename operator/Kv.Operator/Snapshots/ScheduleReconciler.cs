@@ -32,13 +32,13 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
             await MakeAsync(cluster, plan.Status, stop);
         foreach (V1KvSnapshot misplaced in plan.Misplaced)
         {
-            string text = $"{misplaced.Name()} has not begun, and is made anew for the place that is wanted now.";
+            string text = $"Recreating the pending snapshot {misplaced.Name()} because its destination changed.";
             await DeleteAsync(cluster, misplaced, "SnapshotReplaced", text, stop);
         }
 
         foreach (V1KvSnapshot expired in await UnreadAsync(cluster, plan.Expired, stop))
         {
-            string text = $"{expired.Name()} is kept no longer, and is deleted.";
+            string text = $"Deleting the snapshot {expired.Name()} according to the retention policy.";
             await DeleteAsync(cluster, expired, "SnapshotExpired", text, stop);
         }
 
@@ -103,7 +103,8 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
         try
         {
             await client.CreateAsync(snapshot, new WriteOptions { FieldManager = Names.FieldManager }, stop);
-            events.Publish(cluster, isWarning: false, "SnapshotScheduled", $"{snapshot.Name()} is taken.");
+            events.Publish(
+                cluster, isWarning: false, "SnapshotScheduled", $"Created the KvSnapshot {snapshot.Name()}.");
         }
         catch (KubernetesException there) when (there.IsAlreadyExists)
         {

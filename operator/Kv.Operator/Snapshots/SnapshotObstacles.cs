@@ -16,12 +16,12 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
         if (ProblemOf(snapshot.Spec) is { } problem)
             return ("InvalidSpec", problem);
         if (cluster is null)
-            return ("ClusterMissing", $"There is no KvCluster {snapshot.Spec.Cluster} in this namespace.");
+            return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} does not exist in this namespace.");
         if (cluster.DeletionTimestamp() is not null)
             return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} is being deleted.");
         bool hasFormed = cluster.Status?.ClusterId is not null && SnapshotJob.ReadyMembers(cluster).Count > 0;
         if (!hasFormed)
-            return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} has no member that serves yet.");
+            return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} has no ready member yet.");
 
         if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
             await MissingAsync(snapshot, tls, ["ca.crt", "tls.crt", "tls.key"], stop) is { } noTls)
@@ -42,7 +42,7 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
             V1PersistentVolumeClaim? found =
                 await client.GetAsync<V1PersistentVolumeClaim>(claim, snapshot.Namespace(), stop);
             return found is null || found.DeletionTimestamp() is not null
-                ? ("ClaimMissing", $"There is no PersistentVolumeClaim {claim} in this namespace.")
+                ? ("ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
                 : null;
         }
 
@@ -56,9 +56,9 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
     {
         SnapshotDestination destination = spec.Destination;
         if (destination.PersistentVolumeClaim is null == destination.S3 is null)
-            return "Exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3 is needed.";
+            return "Set exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3.";
         return spec.Deadline is not null && SpanText.Parse(spec.Deadline) is null
-            ? $"spec.deadline is '{spec.Deadline}'; a time span such as 90m or 2h is needed."
+            ? $"spec.deadline is '{spec.Deadline}', but must be a duration such as 90m or 2h."
             : null;
     }
 
@@ -67,10 +67,10 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
     {
         V1Secret? secret = await client.GetAsync<V1Secret>(name, snapshot.Namespace(), stop);
         if (secret is null)
-            return ("SecretMissing", $"There is no Secret {name} in this namespace.");
+            return ("SecretMissing", $"The Secret {name} does not exist in this namespace.");
         string[] missing = [.. keys.Where(key => secret.Data?.ContainsKey(key) != true)];
         return missing.Length == 0
             ? null
-            : ("SecretIncomplete", $"The Secret {name} lacks {string.Join(", ", missing)}.");
+            : ("SecretIncomplete", $"The Secret {name} is missing {string.Join(", ", missing)}.");
     }
 }

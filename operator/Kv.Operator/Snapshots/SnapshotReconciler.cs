@@ -65,7 +65,11 @@ public sealed class SnapshotReconciler(
         }
 
         await ReportAsync(
-            snapshot, SnapshotReport.Failed, "DeadlineExceeded", $"The snapshot could not begin: {message}", stop);
+            snapshot,
+            SnapshotReport.Failed,
+            "DeadlineExceeded",
+            $"The snapshot did not start in time. {message}",
+            stop);
         return null;
     }
 
@@ -91,7 +95,7 @@ public sealed class SnapshotReconciler(
         V1Job job = SnapshotJob.Take(snapshot, layout);
         DateTime? begun = snapshot.Status?.StartedAt;
         snapshot = await ReportAsync(
-            snapshot, SnapshotReport.Running, "Running", $"The Job {job.Name()} takes the snapshot.", stop);
+            snapshot, SnapshotReport.Running, "Running", $"The Job {job.Name()} is taking the snapshot.", stop);
         try
         {
             await client.CreateAsync(job, new WriteOptions { FieldManager = Names.FieldManager }, stop);
@@ -104,7 +108,7 @@ public sealed class SnapshotReconciler(
         catch (KubernetesException refused) when (
             refused.IsInvalid || refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
         {
-            string message = $"The API refuses the Job of this snapshot: {refused.Status.Message}";
+            string message = $"The API server rejected the snapshot's Job: {refused.Status.Message}";
             snapshot.Status.StartedAt = begun; // there is no Job
             return await AwaitAsync(snapshot, "NotAllowed", message, stop);
         }
@@ -114,7 +118,7 @@ public sealed class SnapshotReconciler(
     {
         if (!job.IsOwnedBy(snapshot))
         {
-            string message = $"A Job named {job.Name()} exists that is not of this snapshot. Delete or rename it.";
+            string message = $"The Job {job.Name()} already exists and does not belong to this snapshot. Delete it.";
             return await AwaitAsync(snapshot, "ForeignObject", message, stop);
         }
 
@@ -126,7 +130,7 @@ public sealed class SnapshotReconciler(
         if (SnapshotJob.FailureOf(job) is { } failed)
         {
             string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
-            string why = answer.Trouble ?? failed.Message ?? "it does not say why";
+            string why = answer.Trouble ?? failed.Message ?? "its Job reported no reason";
             await ReportAsync(snapshot, SnapshotReport.Failed, reason, $"The snapshot failed: {why}", stop);
             return null;
         }
@@ -134,14 +138,14 @@ public sealed class SnapshotReconciler(
         if (!SnapshotJob.IsComplete(job))
         {
             string message = answer.Trouble is { } trouble
-                ? $"The Job {job.Name()} has trouble: {trouble}"
-                : $"The Job {job.Name()} takes the snapshot.";
+                ? $"The Job {job.Name()} has not succeeded yet: {trouble}"
+                : $"The Job {job.Name()} is taking the snapshot.";
             await ReportAsync(snapshot, SnapshotReport.Running, "Running", message, stop);
             return Recheck;
         }
 
         await ReportAsync(
-            snapshot, SnapshotReport.Verifying, "Verifying", "The Job has ended; its answer is awaited.", stop);
+            snapshot, SnapshotReport.Verifying, "Verifying", "The Job has finished. Waiting for its result.", stop);
         bool isLost = !pods.Any(pod => pod.IsOwnedBy(job));
         if (isLost)
         {
@@ -158,7 +162,7 @@ public sealed class SnapshotReconciler(
             snapshot,
             SnapshotReport.Done,
             "Verified",
-            $"The snapshot of revision {answer.Revision} is kept, and was found right.",
+            $"The snapshot of revision {answer.Revision} is stored and verified.",
             stop,
             status =>
             {

@@ -72,13 +72,14 @@ internal sealed class SnapshotRemoval(IKubernetesClient client, ISnapshotEvents 
         }
         catch (KubernetesException refused) when (refused.IsForbidden)
         {
-            obstacle ??= ("NotAllowed", $"The API refuses the Job: {refused.Status.Message}.");
+            obstacle ??= ("NotAllowed", $"The API server rejected the deletion Job: {refused.Status.Message}.");
         }
 
         if (obstacle is { } found)
         {
             events.Publish(snapshot, isWarning: true, "DeletionBlocked",
-                $"The snapshot cannot be deleted: {found.Message} With spec.deletionPolicy: Retain it is left.");
+                "The snapshot file cannot be deleted. " +
+                $"{found.Message} To delete the KvSnapshot and keep the file, set spec.deletionPolicy to Retain.");
         }
 
         return Recheck;

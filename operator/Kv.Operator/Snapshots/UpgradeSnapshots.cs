@@ -68,7 +68,7 @@ public static class UpgradeSnapshots
             IsGood = isGood,
             IsMisplaced = isOurs && SnapshotReport.IsMisplaced(snapshot, layout.UpgradeDestination!),
             EndedAt = isOver ? new DateTimeOffset(Retention.TimeOf(snapshot), TimeSpan.Zero) : null,
-            Trouble = (isOver && !isGood) || isWaiting ? snapshot.Status?.Message ?? "it is being deleted." : "",
+            Trouble = (isOver && !isGood) || isWaiting ? snapshot.Status?.Message ?? "It is being deleted." : "",
         };
     }
 }

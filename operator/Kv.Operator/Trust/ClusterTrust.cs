@@ -119,10 +119,10 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         string? empty =
             new[] { CertificateKey, AuthorityKey }.FirstOrDefault(key => !HasCertificate(leaf, key));
         string? fault = empty is not null
-            ? $"{empty} of the Secret {leaf.Name()} is no certificate."
+            ? $"{empty} in the Secret {leaf.Name()} is not a valid certificate."
             : certificate.IsPair
                 ? null
-                : $"{PrivateKey} of the Secret {leaf.Name()} is not the key of its {CertificateKey}.";
+                : $"{PrivateKey} in the Secret {leaf.Name()} does not match {CertificateKey}.";
         return fault is null ? certificate.NotAfter : throw new ObstacleException(Obstacle.ForeignObject, fault);
     }
 
@@ -277,7 +277,7 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         return missing.Length == 0
             ? secret
             : throw new ObstacleException(
-                Obstacle.ForeignObject, $"The Secret {name} lacks {string.Join(" and ", missing)}.");
+                Obstacle.ForeignObject, $"The Secret {name} is missing {string.Join(" and ", missing)}.");
     }
 
     private static void RefuseForeign(V1Secret? secret, ClusterLayout layout)
@@ -286,7 +286,8 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         {
             throw new ObstacleException(
                 Obstacle.ForeignObject,
-                $"A Secret named {secret.Name()} exists that does not belong to this cluster. Delete or rename it.");
+                $"The Secret {secret.Name()} already exists and does not belong to this cluster. " +
+                "Delete it, or give the KvCluster another name.");
         }
     }
 
@@ -300,7 +301,7 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
             Text(secret, StepKey), CultureInfo.InvariantCulture, Utc, out DateTimeOffset step);
         return new AuthorityState(
             Part("") ?? throw new ObstacleException(
-                Obstacle.ForeignObject, $"The Secret {secret.Name()} lacks {CertificateKey}."))
+                Obstacle.ForeignObject, $"The Secret {secret.Name()} is missing {CertificateKey}."))
         {
             Next = Part("next-"),
             Previous = Part("previous-"),

@@ -30,7 +30,8 @@ internal sealed class ManagedCertificates(IKubernetesClient client)
         {
             throw new ObstacleException(
                 Obstacle.ForeignObject,
-                $"A Certificate named {secret} exists that does not belong to this cluster. Delete or rename it.");
+                $"The Certificate {secret} already exists and does not belong to this cluster. " +
+                "Delete it, or give the KvCluster another name.");
         }
 
         try
@@ -41,7 +42,7 @@ internal sealed class ManagedCertificates(IKubernetesClient client)
         {
             throw new ObstacleException(
                 Obstacle.CertManagerMissing,
-                "The API server knows no Certificates: install cert-manager, or choose another issuer.");
+                "The Certificate CRD is not installed. Install cert-manager, or choose another issuer in spec.tls.");
         }
     }
 

@@ -30,7 +30,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
         { "{ replicas: three }", ["spec.replicas", "must be of type integer"] },
         { "{ version: '3.7' }", ["spec.version", "should match"] },
         { "{ version: '' }", ["spec.version", "at least 1 chars"] },
-        { "{ version: 3.7.0, image: a }", ["spec", "either spec.image or spec.version"] },
+        { "{ version: 3.7.0, image: a }", ["spec", "spec.image and spec.version cannot both be set"] },
         { "{ image: 'a b' }", ["spec.image", "should match"] },
         { $"{{ image: {LongText} }}", ["spec.image", "may not be more than 512 bytes"] },
         { "{ imagePullPolicy: Sometimes }", ["spec.imagePullPolicy", "\"IfNotPresent\", \"Always\", \"Never\""] },
@@ -59,8 +59,8 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
         { "{ options: { logLevel: Loud } }", ["spec.options.logLevel", "\"Debug\", \"Info\", \"Warn\", \"Error\""] },
         { "{ options: { extensiveMetrics: 'yes' } }", ["spec.options.extensiveMetrics", "must be of type boolean"] },
         { "{ options: { autoTls: true } }", ["unknown field \"spec.options.autoTls\""] },
-        { "{ compaction: { } }", ["spec.compaction", "either spec.compaction.keepMinutes or"] },
-        { "{ compaction: { keepMinutes: 1, keepRevisions: 1 } }", ["spec.compaction", "either"] },
+        { "{ compaction: { } }", ["spec.compaction", "exactly one of spec.compaction.keepMinutes and"] },
+        { "{ compaction: { keepMinutes: 1, keepRevisions: 1 } }", ["spec.compaction", "exactly one"] },
         { "{ compaction: { keepMinutes: 0 } }", ["spec.compaction.keepMinutes", "greater than or equal to 1"] },
         { "{ compaction: { keepRevisions: 0 } }", ["spec.compaction.keepRevisions", "greater than or equal to 1"] },
         { "{ defragmentation: { threshold: much } }", ["spec.defragmentation.threshold", "should match"] },
@@ -70,14 +70,14 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
     public static TheoryData<string, string[]> WrongSurroundings => new()
     {
         { "{ tls: { client: { issuer: Vault } } }", ["spec.tls.client.issuer", "\"Operator\"", "\"Secret\""] },
-        { "{ tls: { client: { issuer: Secret } } }", ["spec.tls.client.secretName is needed"] },
-        { "{ tls: { client: { issuer: CertManager } } }", ["spec.tls.client.issuerRef is needed"] },
-        { "{ tls: { peer: { issuer: CertManager } } }", ["spec.tls.peer.issuerRef is needed"] },
+        { "{ tls: { client: { issuer: Secret } } }", ["spec.tls.client.secretName is required"] },
+        { "{ tls: { client: { issuer: CertManager } } }", ["spec.tls.client.issuerRef is required"] },
+        { "{ tls: { peer: { issuer: CertManager } } }", ["spec.tls.peer.issuerRef is required"] },
         { "{ tls: { peer: { issuer: CertManager, issuerRef: { } } } }",
             ["spec.tls.peer.issuerRef.name", "Required value"] },
         { "{ tls: { peer: { issuer: CertManager, issuerRef: { name: a, kind: Any } } } }",
             ["spec.tls.peer.issuerRef.kind", "\"Issuer\", \"ClusterIssuer\""] },
-        { "{ tls: { peer: { issuer: Secret } } }", ["spec.tls.peer.secretName is needed"] },
+        { "{ tls: { peer: { issuer: Secret } } }", ["spec.tls.peer.secretName is required"] },
         { "{ tls: { client: { issuer: Secret, secretName: My Secret } } }",
             ["spec.tls.client.secretName", "should match"] },
         { "{ tls: { client: { extraNames: ['a b'] } } }", ["spec.tls.client.extraNames[0]", "should match"] },
@@ -100,7 +100,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
         { "{ env: [{ name: OTEL_A, value: b }, { name: OTEL_A, value: c }] }", ["spec.env[1]", "Duplicate value"] },
         { "{ env: [{ name: OTEL_EXPORTER_OTLP_PROTOCOL, value: http/json }] }", ["spec.env[0]", "http/protobuf"] },
         { "{ env: [{ name: OTEL_EXPORTER_OTLP_ENDPOINT, value: 'collector:4317' }] }",
-            ["spec.env[0]", "a URL of http or https"] },
+            ["spec.env[0]", "an http or https URL"] },
         { "{ env: [{ name: OTEL_A, valueFrom: { secretKeyRef: { name: a } } }] }",
             ["spec.env[0].valueFrom.secretKeyRef.key", "Required value"] },
         { "{ env: [{ name: OTEL_A, valueFrom: { fieldRef: { fieldPath: a } } }] }", ["unknown field", "fieldRef"] },
@@ -113,11 +113,11 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
         { "{ }", ["spec.cluster", "spec.destination", "Required value"] },
         { "{ cluster: De Mo, destination: { persistentVolumeClaim: { claimName: a } } }",
             ["spec.cluster", "should match"] },
-        { "{ cluster: demo, destination: { } }", ["give exactly one of"] },
+        { "{ cluster: demo, destination: { } }", ["set exactly one of"] },
         { "{ cluster: demo, destination: { persistentVolumeClaim: { claimName: A } } }",
             ["spec.destination.persistentVolumeClaim.claimName", "should match"] },
         { "{ cluster: demo, destination: { persistentVolumeClaim: { claimName: a, path: ../b } } }",
-            ["spec.destination.persistentVolumeClaim", "without / at its head or .."] },
+            ["spec.destination.persistentVolumeClaim", "must be a relative path"] },
         { "{ cluster: demo, destination: { s3: { bucket: b, credentialsSecret: s } } }",
             ["spec.destination.s3.bucket", "at least 3 chars"] },
         { "{ cluster: demo, destination: { s3: { bucket: BIG, credentialsSecret: s } } }",
@@ -163,8 +163,8 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
 
     [Theory]
     [InlineData("Demo", "metadata.name")]
-    [InlineData("0demo", "DNS label that begins with a letter")]
-    [InlineData("de.mo", "DNS label that begins with a letter")]
+    [InlineData("0demo", "DNS label that starts with a letter")]
+    [InlineData("de.mo", "DNS label that starts with a letter")]
     [InlineData("a-name-of-more-than-forty-characters-is-too-long", "at most 40 characters")]
     public async Task A_wrong_name_is_refused(string name, string expected)
     {
@@ -218,7 +218,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
         Assert.Contains("spec.replicas: Invalid value: 11", said[0], StringComparison.Ordinal);
         Assert.Contains("less than or equal to 9", said[0], StringComparison.Ordinal);
         Assert.Contains("unknown field \"spec.replica\"", said[1], StringComparison.Ordinal);
-        Assert.Contains("give either spec.image or spec.version", said[2], StringComparison.Ordinal);
+        Assert.Contains("spec.image and spec.version cannot both be set", said[2], StringComparison.Ordinal);
     }
 
     /// <summary>The base with other fields laid over its specification.</summary>

@@ -59,7 +59,7 @@ public sealed class CertManagerTests(ScenarioSite site)
         });
         await cluster.UntilAsync(
             "miss cert-manager",
-            found => Says(found, "install cert-manager") && found.Status.Conditions!.Any(each =>
+            found => Says(found, "Install cert-manager") && found.Status.Conditions!.Any(each =>
                 each is { Type: "Degraded", Status: "True", Reason: nameof(Obstacle.CertManagerMissing) }),
             Soon);
 

@@ -129,11 +129,11 @@ public sealed class TroubleTests(ScenarioSite site)
         ];
         await cluster.ChangeAsync("""{"paused":false}""");
 
-        await ToldThenGoneAsync<V1Secret>(cluster, theirs[0], $"A Secret named {cluster.Name}-ca exists");
-        await ToldThenGoneAsync<V1Service>(cluster, theirs[1], $"A Service named {cluster.Name} exists");
+        await ToldThenGoneAsync<V1Secret>(cluster, theirs[0], $"The Secret {cluster.Name}-ca already exists");
+        await ToldThenGoneAsync<V1Service>(cluster, theirs[1], $"The Service {cluster.Name} already exists");
         await ToldThenGoneAsync<V1PersistentVolumeClaim>(
-            cluster, theirs[2], $"A PersistentVolumeClaim for {cluster.Name}-0 exists");
-        await ToldThenGoneAsync<V1Pod>(cluster, theirs[3], $"A Pod named {cluster.Name}-0 exists");
+            cluster, theirs[2], $"The PersistentVolumeClaim for {cluster.Name}-0 already exists");
+        await ToldThenGoneAsync<V1Pod>(cluster, theirs[3], $"The Pod {cluster.Name}-0 already exists");
         await cluster.UntilAsync("be ready", found => ScenarioCluster.IsTrue(found, "Ready"));
     }
 
@@ -153,7 +153,7 @@ public sealed class TroubleTests(ScenarioSite site)
                 Metadata = Named(secret),
                 Data = new Dictionary<string, byte[]> { ["tls.crt"] = Encoding.UTF8.GetBytes("x") },
             });
-            await UntilDegradedAsync(cluster, "ForeignObject", $"The Secret {secret} lacks tls.key and ca.crt");
+            await UntilDegradedAsync(cluster, "ForeignObject", $"The Secret {secret} is missing tls.key and ca.crt");
         }
 
         using var limit = new CancellationTokenSource(Soon);

@@ -230,7 +230,7 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
         for (int view = 0; view < 50; view++)
         {
             string page = await _http.GetStringAsync($"http://{Metrics}/");
-            Assert.Contains("100 clusters, 100 of 100 members serve.", page, StringComparison.Ordinal);
+            Assert.Contains("100 clusters, 100 of 100 members healthy.", page, StringComparison.Ordinal);
         }
     }
 

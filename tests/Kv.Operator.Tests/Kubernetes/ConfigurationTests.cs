@@ -54,7 +54,7 @@ public sealed class ConfigurationTests : IDisposable
         var refusal = Assert.Throws<KubeConfigException>(() =>
             KubernetesClientConfiguration.InClusterConfig(_folder.Path, InPod("10.0.0.1"), _time));
 
-        Assert.Contains("not a pod", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("requires a pod", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -126,9 +126,9 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("clusters: [", "config: Line ")]
     [InlineData("clusters: 5", "config: ")]
     [InlineData("- a", "config: ")]
-    [InlineData("contexts: [{name: a}, {name: b}]", "no current context; there are: a, b")]
-    [InlineData("current-context: q\ncontexts: [{name: a}]", "no context 'q'; there are: a")]
-    [InlineData("current-context: a\ncontexts: [{name: a, context: {cluster: z}}]", "no cluster 'z'; there are: none")]
+    [InlineData("contexts: [{name: a}, {name: b}]", "no current context. Available: a, b")]
+    [InlineData("current-context: q\ncontexts: [{name: a}]", "no context 'q'. Available: a")]
+    [InlineData("current-context: a\ncontexts: [{name: a, context: {cluster: z}}]", "no cluster 'z'. Available: none")]
     public void What_is_wrong_with_a_file_is_said(string text, string expected)
     {
         var refusal = Assert.Throws<KubeConfigException>(() => Read(text));
@@ -137,8 +137,8 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Theory]
-    [InlineData("{auth-provider: {name: gcp}}", "use exec")]
-    [InlineData("{client-certificate-data: aaaa}", "but not both")]
+    [InlineData("{auth-provider: {name: gcp}}", "Use an exec plugin")]
+    [InlineData("{client-certificate-data: aaaa}", "must have both")]
     [InlineData("{exec: {apiVersion: client.authentication.k8s.io/v1alpha1, command: x}}", "v1alpha1")]
     [InlineData("{exec: {apiVersion: client.authentication.k8s.io/v1}}", "no command")]
     [InlineData(
@@ -225,9 +225,9 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Theory]
-    [InlineData("echo no luck >&2; exit 3", "ended with 3: no luck")]
-    [InlineData("echo hello", "cannot be used")]
-    [InlineData("""echo '{"apiVersion":"v1","kind":"ExecCredential"}'""", "not an ExecCredential of")]
+    [InlineData("echo no luck >&2; exit 3", "exited with code 3: no luck")]
+    [InlineData("echo hello", "is invalid")]
+    [InlineData("""echo '{"apiVersion":"v1","kind":"ExecCredential"}'""", "an ExecCredential with")]
     [InlineData(
         """echo '{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{}}'""",
         "neither a token nor a certificate")]

@@ -100,7 +100,7 @@ public sealed class RetryTests : IAsyncLifetime
         _time.Advance(TimeSpan.FromSeconds(30));
 
         var late = await Assert.ThrowsAsync<TimeoutException>(() => written);
-        Assert.Contains("within 30 s", late.Message, StringComparison.Ordinal);
+        Assert.Contains("timed out after 30 s", late.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -106,7 +106,7 @@ public sealed class WatchTests : IAsyncLifetime
 
         var cut = await Assert.ThrowsAnyAsync<IOException>(async () => await events.MoveNextAsync());
 
-        Assert.Contains("cut off", cut.Message, StringComparison.Ordinal);
+        Assert.Contains("truncated", cut.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -48,7 +48,7 @@ public sealed class CompactionTests
 
         MemberCallException refused = await Assert.ThrowsAsync<MemberCallException>(() => CompactAsync(keys));
 
-        Assert.Equal($"demo-0 could not give up history: no ({code})", refused.Message);
+        Assert.Equal($"demo-0 could not compact the key history: no ({code})", refused.Message);
     }
 
     /// <summary>What is shortened next is the shorter the more is gone by then; to have it gone takes a large store

@@ -34,7 +34,7 @@ public sealed class ForeignCallTests
         MemberCallException fault = await AskAsync(((IPEndPoint)listener.LocalEndpoint).Port);
 
         Assert.True(fault.IsUntrusted, fault.ToString());
-        Assert.Contains("It may not trust the certificate that it is shown", fault.Message, StringComparison.Ordinal);
+        Assert.Contains("may not trust the operator's client certificate", fault.Message, StringComparison.Ordinal);
         await over.CancelAsync();
         await serving;
     }

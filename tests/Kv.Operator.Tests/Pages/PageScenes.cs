@@ -22,9 +22,9 @@ internal static class PageScenes
             ["upgrade"] = (Of(Upgrading(Healthy("demo"))), "Upgrade from 3.6.4 to 3.7.1"),
             ["adoption"] = (Of(Adopting(Healthy("heir"))), "Adoption of an etcd cluster"),
             ["recovery"] = (Of(Recovering(Healthy("demo"))), "survivor=demo-2"),
-            ["invalid"] = (Of(Invalid(Healthy("demo"))), "Invalid specification"),
+            ["invalid"] = (Of(Invalid(Healthy("demo"))), "Invalid spec"),
             ["paused"] = (Of(Paused(Healthy("demo"))), "Paused"),
-            ["fresh"] = (Of(Fresh("demo")), "Not looked at yet"),
+            ["fresh"] = (Of(Fresh("demo")), "Not reconciled yet"),
             ["deleting"] = (Of(Deleting(Healthy("demo"))), "In progress"),
             ["hostile"] = (Of(Hostile(Healthy("demo"))), "onerror"),
             ["many"] = (Many(), "No quorum"),
@@ -45,7 +45,7 @@ internal static class PageScenes
         Status = new KvClusterStatus
         {
             Phase = "Running",
-            Message = "All is as wanted.",
+            Message = "The cluster is healthy and matches its spec.",
             Version = "3.7.1",
             ClusterId = "8d4c7f2a91be03d5",
             DefaultQuota = 8L << 30,
@@ -62,7 +62,7 @@ internal static class PageScenes
             Conditions =
             [
                 Condition("SpecValid", "True", "Valid"),
-                Condition("Available", "True", "QuorumServes", "A quorum of the voters serves."),
+                Condition("Available", "True", "QuorumServes", "A quorum of voters is healthy."),
                 Condition("Ready", "True", "AllAsWanted"),
                 Condition("Progressing", "False", "AllAsWanted"),
                 Condition("Degraded", "False", "AllMembersServe"),
@@ -76,11 +76,11 @@ internal static class PageScenes
         (member.Healthy, member.SilentSince, member.Restarts) = (false, Now.AddMinutes(-4), 1);
         member.Alarms = ["NoSpace"];
         cluster.Status.Phase = "Repairing";
-        cluster.Status.Message = "Waiting for demo-2 to serve after its restart.";
+        cluster.Status.Message = "Waiting for demo-2 to recover.";
         cluster.Status.ReadyReplicas = 2;
         Operate(cluster, "Repairing", Now.AddMinutes(-2));
         Set(cluster, "Ready", "False", "Repairing");
-        Set(cluster, "Degraded", "True", "MemberDown", "demo-2 does not serve.");
+        Set(cluster, "Degraded", "True", "MemberDown", "demo-2 is unhealthy.");
         return cluster;
     }
 
@@ -89,7 +89,7 @@ internal static class PageScenes
         foreach (KvMemberStatus member in cluster.Status.Members!.Skip(1))
             (member.Healthy, member.Role, member.SilentSince) = (false, "None", Now.AddMinutes(-12));
         (cluster.Status.Phase, cluster.Status.Leader, cluster.Status.ReadyReplicas) = ("Unavailable", null, 1);
-        cluster.Status.Message = "1 of 3 voters serves, 2 are needed: demo-1 (its node is gone), demo-2.";
+        cluster.Status.Message = "The cluster has lost quorum. Unavailable members: demo-1, demo-2.";
         Set(cluster, "Available", "False", "QuorumLost", cluster.Status.Message);
         Set(cluster, "Ready", "False", "QuorumLost");
         return cluster;
@@ -99,7 +99,7 @@ internal static class PageScenes
     {
         Phase = "Running",
         StartedAt = Now.AddSeconds(-20),
-        Message = "The Job demo-take works.",
+        Message = "The Job demo-take is taking the snapshot.",
     });
 
     private static V1KvSnapshot Done(string cluster, int number) => Snapshot(cluster, $"nightly-{number}", new()
@@ -125,7 +125,7 @@ internal static class PageScenes
         foreach (KvMemberStatus member in cluster.Status.Members!.Skip(1))
             member.Version = "3.6.4";
         (cluster.Status.Phase, cluster.Status.Version) = ("Rolling", "3.6.4");
-        cluster.Status.Message = "demo-2 has outdated settings, and all others serve.";
+        cluster.Status.Message = "Restarting pod demo-2. Its settings are outdated.";
         cluster.Status.Upgrade = new KvUpgradeStatus { From = "3.6.4", To = "3.7.1" };
         Operate(cluster, "Rolling", Now.AddMinutes(-1));
         Set(cluster, "Ready", "False", "Rolling");
@@ -154,7 +154,7 @@ internal static class PageScenes
     private static V1KvCluster Recovering(V1KvCluster cluster)
     {
         WithoutQuorum(cluster);
-        (cluster.Status.Phase, cluster.Status.Message) = ("Unavailable", "Waiting for the pod of demo-2 to be gone.");
+        (cluster.Status.Phase, cluster.Status.Message) = ("Unavailable", "Waiting for pod demo-2 to terminate.");
         cluster.Status.Recovery = new KvRecoveryStatus
         {
             Request = "survivor=demo-2,confirm=5f1c",
@@ -226,7 +226,7 @@ internal static class PageScenes
         ],
         Namespaces = ["data", "team-a"],
         DefaultVersion = "3.7.1",
-        Trouble = "[-]informers failed: kvclusters.kvoperator.io has heard nothing for 00:20:00",
+        Trouble = "[-]informers failed: kvclusters.kvoperator.io has received nothing for 00:20:00",
     };
 
     private static void Operate(V1KvCluster cluster, string type, DateTime since) =>

@@ -71,7 +71,7 @@ public sealed partial class PageTests
         string adoption = Write(PageScenes.All["adoption"].Scene);
 
         Assert.Contains("<strong>Repairing</strong>", degraded, StringComparison.Ordinal);
-        Assert.Contains("Waiting for demo-2 to serve after its restart.", degraded, StringComparison.Ordinal);
+        Assert.Contains("Waiting for demo-2 to recover.", degraded, StringComparison.Ordinal);
         Assert.Contains("<code>MemberDown</code>", degraded, StringComparison.Ordinal);
         Assert.Contains("Alarm NoSpace", degraded, StringComparison.Ordinal);
         Assert.Contains("1 of 3 members", upgrade, StringComparison.Ordinal);
@@ -104,7 +104,7 @@ public sealed partial class PageTests
 
         Assert.Equal("data/z", view.Parts[1].Id);
         Assert.Equal(PageView.ClustersMax + 1, view.Parts.Count);
-        Assert.Contains("6 more, none of them worse, are not shown", view.Write().ToString(), StringComparison.Ordinal);
+        Assert.Contains("6 more not shown", view.Write().ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed partial class PageTests
     {
         string html = Write(new PageScene { AreCachesFilled = false });
 
-        Assert.Contains("have not been read yet", html, StringComparison.Ordinal);
+        Assert.Contains("is still loading", html, StringComparison.Ordinal);
         Assert.DoesNotContain("There are no clusters yet", html, StringComparison.Ordinal);
     }
 

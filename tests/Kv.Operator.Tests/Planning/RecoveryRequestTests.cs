@@ -16,14 +16,15 @@ public sealed class RecoveryRequestTests
     }
 
     [Theory]
-    [InlineData("survivor=demo-2", "It is not confirmed: add confirm=u-1.")]
-    [InlineData("survivor=demo-2,confirm=u-0", "It is confirmed for another object: the UID of this one is u-1.")]
-    [InlineData("confirm=u-1", "It must name either a survivor or a snapshot: ")]
-    [InlineData("survivor=a,snapshot=b,confirm=u-1", "It must name either a survivor or a snapshot: ")]
-    [InlineData("survivor=a,survivor=b,confirm=u-1", "'survivor=b' is not understood: ")]
-    [InlineData("survivor=,confirm=u-1", "'survivor=' is not understood: ")]
-    [InlineData("yes", "'yes' is not understood: ")]
-    [InlineData("=,=", "'=' is not understood: ")]
+    [InlineData("survivor=demo-2", "The recover annotation is not confirmed: add confirm=u-1.")]
+    [InlineData(
+        "survivor=demo-2,confirm=u-0", "The recover annotation confirms the wrong UID. This KvCluster's UID is u-1.")]
+    [InlineData("confirm=u-1", "The recover annotation needs one survivor or one snapshot. ")]
+    [InlineData("survivor=a,snapshot=b,confirm=u-1", "The recover annotation needs one survivor or one snapshot. ")]
+    [InlineData("survivor=a,survivor=b,confirm=u-1", "The recover annotation has an invalid part, 'survivor=b'. ")]
+    [InlineData("survivor=,confirm=u-1", "The recover annotation has an invalid part, 'survivor='. ")]
+    [InlineData("yes", "The recover annotation has an invalid part, 'yes'. ")]
+    [InlineData("=,=", "The recover annotation has an invalid part, '='. ")]
     public void Says_what_is_wrong_with_it(string text, string problem) =>
         Assert.StartsWith(problem, RecoveryRequest.Read(text, "u-1")!.Problem, StringComparison.Ordinal);
 

@@ -15,12 +15,12 @@ public sealed class VersionStepsTests
         Assert.Null(VersionSteps.Refusal(Version.Parse(from), $"registry:5000/kv-node:{to}", data: null));
 
     [Theory]
-    [InlineData("3.5.9", "3.7.1", "more than one minor version")]
-    [InlineData("2.7.1", "3.7.1", "more than one minor version")]
-    [InlineData("3.7.1", "3.8.0", "knows the versions 3.6, 3.7")]
-    [InlineData("3.7.1", "latest", "names no version")]
-    [InlineData("3.7.1", "3.7", "names no version")]
-    [InlineData("3.7.1", "3.7.1x", "names no version")]
+    [InlineData("3.5.9", "3.7.1", "one minor version at a time")]
+    [InlineData("2.7.1", "3.7.1", "one minor version at a time")]
+    [InlineData("3.7.1", "3.8.0", "supported: 3.6, 3.7")]
+    [InlineData("3.7.1", "latest", "is not a version")]
+    [InlineData("3.7.1", "3.7", "is not a version")]
+    [InlineData("3.7.1", "3.7.1x", "is not a version")]
     public void Other_steps_are_refused(string from, string to, string why) => Assert.Contains(
         why, VersionSteps.Refusal(Version.Parse(from), $"kv-node:{to}", data: null), StringComparison.Ordinal);
 

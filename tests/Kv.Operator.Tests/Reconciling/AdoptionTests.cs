@@ -14,9 +14,9 @@ public sealed class AdoptionTests
 
     public static TheoryData<string[], string> BadSecrets => new()
     {
-        { ["tls.crt", "tls.key"], $"The Secret {SecretName} lacks ca.crt." },
-        { ["ca.crt", "tls.crt"], $"The Secret {SecretName} has one of tls.crt and tls.key only." },
-        { ["ca.crt", "tls.key"], $"The Secret {SecretName} has one of tls.crt and tls.key only." },
+        { ["tls.crt", "tls.key"], $"The Secret {SecretName} is missing ca.crt." },
+        { ["ca.crt", "tls.crt"], $"The Secret {SecretName} must have both tls.crt and tls.key, or neither." },
+        { ["ca.crt", "tls.key"], $"The Secret {SecretName} must have both tls.crt and tls.key, or neither." },
     };
 
     [Fact]
@@ -46,7 +46,9 @@ public sealed class AdoptionTests
         harness.Api.Add(Secret("ca.crt"));
         harness.Members.EtcdFault = "certificate";
         await MustBlockAsync(
-            harness, "Nobody of the etcd cluster answers; http://etcd-0.etcd:2379/: certificate");
+            harness,
+            "The operator cannot connect to the etcd cluster. Check spec.bootstrap.fromEtcd. " +
+            "Error from http://etcd-0.etcd:2379/: certificate");
 
         harness.Members.EtcdFault = null;
         await harness.SettleAsync();
@@ -54,8 +56,8 @@ public sealed class AdoptionTests
 
     /// <summary>A member that joined would hear nobody, and be given up half an hour later.</summary>
     [Theory]
-    [InlineData("https", false, "they speak TLS: make this KvCluster anew with spec.tls.peer")]
-    [InlineData("http", true, "they speak plain text, and ours would speak TLS")]
+    [InlineData("https", false, "uses TLS. Recreate this KvCluster with spec.tls.peer")]
+    [InlineData("http", true, "does not use TLS. Recreate this KvCluster without")]
     public async Task Members_that_would_not_hear_each_other_are_not_joined(string scheme, bool isSecured, string told)
     {
         using Harness harness = Adopting(scheme, isSecured ? Secured : null, secretName: null);

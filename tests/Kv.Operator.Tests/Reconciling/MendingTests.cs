@@ -85,7 +85,7 @@ public sealed class MendingTests
         harness.Change(cluster => cluster.Spec.Storage.Size = "5Gi");
 
         await harness.StepUntilAsync(() => harness.Cluster!.Status.Message!.EndsWith(
-            "The storage class does not let its volume grow.", StringComparison.Ordinal));
+            "The storage class does not allow volume expansion.", StringComparison.Ordinal));
     }
 
     /// <summary>In either step of the recovery in which it is started.</summary>
@@ -127,7 +127,7 @@ public sealed class MendingTests
         Assert.True(harness.Clock.GetUtcNow() - start < TimeSpan.FromMinutes(2));
         string told = Assert.Single(harness.Events, each =>
             each.StartsWith($"Warning {nameof(Obstacle.StoreFull)} ", StringComparison.Ordinal));
-        Assert.Contains("its history could not be given up", told, StringComparison.Ordinal);
+        Assert.Contains("Compaction failed", told, StringComparison.Ordinal);
     }
 
     private static async Task<Harness> LostAsync()

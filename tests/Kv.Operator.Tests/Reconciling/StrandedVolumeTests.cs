@@ -41,7 +41,7 @@ public sealed class StrandedVolumeTests
 
         Assert.Equal(!isReplaced, harness.Members.IsVoter("demo-1"));
         Assert.Equal(node == "unknown", harness.Cluster!.Status.Conditions!.Any(
-            condition => condition.Message?.Contains("may not see whether", StringComparison.Ordinal) == true));
+            condition => condition.Message?.Contains("lacks permission", StringComparison.Ordinal) == true));
     }
 
     private static V1PersistentVolume VolumeOn(string host) => new()

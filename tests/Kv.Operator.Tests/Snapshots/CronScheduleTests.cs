@@ -96,27 +96,27 @@ public sealed class CronScheduleTests
     [InlineData("0 3 * *", "has 4 fields")]
     [InlineData("0 3 * * * *", "has 6 fields")]
     [InlineData("", "has 0 fields")]
-    [InlineData("60 3 * * *", "'60' cannot be a minute: a number from 0 to 59")]
-    [InlineData("0 24 * * *", "'24' cannot be a hour")]
-    [InlineData("0 3 0 * *", "'0' cannot be a day of the month")]
-    [InlineData("0 3 * 13 *", "'13' cannot be a month")]
-    [InlineData("0 3 * * 8", "'8' cannot be a day of the week")]
-    [InlineData("0 3 * foo *", "'foo' cannot be a month")]
-    [InlineData("*/0 3 * * *", "'*/0' cannot be a minute")]
-    [InlineData("20-10 3 * * *", "'20-10' cannot be a minute")]
-    [InlineData("1-2-3 3 * * *", "'1-2-3' cannot be a minute")]
-    [InlineData("1,,2 3 * * *", "'' cannot be a minute")]
-    [InlineData("-1 3 * * *", "'' cannot be a minute")]
-    [InlineData("1/2/3 3 * * *", "'1/2/3' cannot be a minute")]
-    [InlineData("99999999999 3 * * *", "cannot be a minute")]
-    [InlineData("0 0 31 2 *", "never comes")]
-    [InlineData("0 0 30 2,2 *", "never comes")]
+    [InlineData("60 3 * * *", "'60' is not a valid minute: use a number from 0 to 59")]
+    [InlineData("0 24 * * *", "'24' is not a valid hour")]
+    [InlineData("0 3 0 * *", "'0' is not a valid day of the month")]
+    [InlineData("0 3 * 13 *", "'13' is not a valid month")]
+    [InlineData("0 3 * * 8", "'8' is not a valid day of the week")]
+    [InlineData("0 3 * foo *", "'foo' is not a valid month")]
+    [InlineData("*/0 3 * * *", "'*/0' is not a valid minute")]
+    [InlineData("20-10 3 * * *", "'20-10' is not a valid minute")]
+    [InlineData("1-2-3 3 * * *", "'1-2-3' is not a valid minute")]
+    [InlineData("1,,2 3 * * *", "'' is not a valid minute")]
+    [InlineData("-1 3 * * *", "'' is not a valid minute")]
+    [InlineData("1/2/3 3 * * *", "'1/2/3' is not a valid minute")]
+    [InlineData("99999999999 3 * * *", "is not a valid minute")]
+    [InlineData("0 0 31 2 *", "never runs")]
+    [InlineData("0 0 30 2,2 *", "never runs")]
     public void What_is_no_schedule_is_told_in_words(string text, string said) => Assert.Contains(
         said, Assert.Throws<FormatException>(() => CronSchedule.Parse(text)).Message, StringComparison.Ordinal);
 
     [Fact]
     public void A_time_zone_that_is_not_known_is_told() => Assert.Contains(
-        "'Europe/Atlantis' is no time zone",
+        "'Europe/Atlantis' is not a known time zone",
         Assert.Throws<FormatException>(() => CronSchedule.Parse("0 3 * * *", "Europe/Atlantis")).Message,
         StringComparison.Ordinal);
 

@@ -76,7 +76,7 @@ public sealed class ScheduleTests
         });
         await HoursAsync(world, 3);
         string name = world.Only.Name();
-        string cause = $"{name} is Pending: There is no PersistentVolumeClaim bakcups";
+        string cause = $"{name} is in phase Pending: The PersistentVolumeClaim bakcups";
         Assert.Contains(cause, MessageOf(world), StringComparison.Ordinal);
 
         world.Api.Change<V1KvCluster>("demo", cluster =>
@@ -92,7 +92,7 @@ public sealed class ScheduleTests
     {
         using SnapshotHarness world = Hourly(spec => spec.Destination = SnapshotHarness.ToS3());
         await HoursAsync(world, 3);
-        Assert.Equal("The snapshot could not begin: There is no Secret access in this namespace.",
+        Assert.Equal("The snapshot did not start in time. The Secret access does not exist in this namespace.",
             world.Snapshots[0].Status.Message);
         Assert.Equal("DeadlineExceeded", SnapshotReport.ReasonOf(world.Snapshots[0]));
 

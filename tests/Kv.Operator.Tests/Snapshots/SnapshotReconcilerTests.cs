@@ -45,7 +45,7 @@ public sealed class SnapshotReconcilerTests
             Data = new Dictionary<string, byte[]> { ["accessKeyId"] = Encoding.UTF8.GetBytes("a") },
         });
         await world.StepAsync(2);
-        Assert.Equal("The Secret access lacks secretAccessKey.", world.Only.Status.Message);
+        Assert.Equal("The Secret access is missing secretAccessKey.", world.Only.Status.Message);
 
         world.Api.Change<V1Secret>("access", secret => secret.Data!["secretAccessKey"] = Encoding.UTF8.GetBytes("b"));
         await world.StepAsync();
@@ -149,7 +149,7 @@ public sealed class SnapshotReconcilerTests
         await world.StepAsync();
         Assert.Single(world.Snapshots);
         Assert.StartsWith(
-            "DeletionBlocked The snapshot cannot be deleted: There is no Secret access", world.Events[^1],
+            "DeletionBlocked The snapshot file cannot be deleted. The Secret access does not exist", world.Events[^1],
             StringComparison.Ordinal);
 
         world.Api.IsEnding = true;

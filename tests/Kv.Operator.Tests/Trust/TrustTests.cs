@@ -135,7 +135,7 @@ public sealed class TrustTests : IDisposable
             Client = new ClientTlsSpec { Issuer = CertificateIssuer.Secret, SecretName = "mine" },
         })));
 
-        Assert.Equal("tls.key of the Secret mine is not the key of its tls.crt.", refused.Message);
+        Assert.Equal("tls.key in the Secret mine does not match tls.crt.", refused.Message);
     }
 
     [Fact]
@@ -201,7 +201,7 @@ public sealed class TrustTests : IDisposable
             Peer = new PeerTlsSpec { Issuer = CertificateIssuer.Secret, SecretName = "mine" },
         })));
 
-        Assert.Equal("tls.crt of the Secret mine is no certificate.", refused.Message);
+        Assert.Equal("tls.crt in the Secret mine is not a valid certificate.", refused.Message);
     }
 
     private static V1Secret SecretOf(string name, string certificate, string key) => new()

@@ -80,8 +80,11 @@ public static class JoiningRules
         if (member.Pod is { IsTerminating: true })
             return null;
         if (member.Pod is { } pod)
+        {
             return new ClusterAction.DeletePod(
                 member.Name, pod.Uid, pod.Version, "The member has not been added to the cluster yet.");
+        }
+
         if (member.Volume is null)
             return new ClusterAction.CreateVolume(member.Name, "The member is new.");
 
@@ -116,8 +119,10 @@ public static class JoiningRules
     private static ClusterAction? Learner(Scene scene, MemberScene member)
     {
         if (IsTooMany(scene))
+        {
             return new ClusterAction.EnterPhase(
                 member.Name, MemberPhase.Leaving, "It is no longer needed to reach spec.replicas.");
+        }
 
         if (member.Answer is { } answer && IsOfThisCluster(scene, member, answer))
         {

@@ -14,8 +14,11 @@ public static class ReattachRules
         if (member.Pod is not { IsTerminating: false } pod)
             return null;
         if (pod.IsFinished)
+        {
             return new ClusterAction.DeletePod(
                 member.Name, pod.Uid, pod.Version, "The pod has stopped and will not restart.");
+        }
+
         return member.IsOutdated && member.IsIdle
             ? new ClusterAction.DeletePod(
                 member.Name, pod.Uid, pod.Version, "The pod is not running, and its settings are outdated.")

@@ -34,8 +34,8 @@ public static class RecoveryRules
     public static ClusterAction? RefuseNeedless(Scene scene) => scene.Wanted.Recovery is { } request
         ? new ClusterAction.Blocked(
             Obstacle.RecoveryRefused,
-            request.Problem ??
-                "The cluster has quorum, so there is nothing to recover. Remove the kvoperator.io/recover annotation.")
+            request.Problem
+                ?? "The cluster has quorum and needs no recovery. Remove the kvoperator.io/recover annotation.")
         : null;
 
     private static bool IsWanted(Scene scene) =>
@@ -67,8 +67,10 @@ public static class RecoveryRules
         MemberScene[] voters = [.. scene.Members.Where(member => member.Record.Phase != MemberPhase.Joining)];
         int ready = voters.Count(member => member.Pod is { IsTerminating: false, ReadySince: not null });
         if (voters.Length > 0 && ready >= new Quorum(voters.Length, ready).Size)
+        {
             return $"Recovery is refused: {ready} of {voters.Length} pods are ready, so the cluster may still have " +
                 "quorum. Check that the operator can reach the members.";
+        }
 
         return request.Survivor.Length > 0 ? ProblemOfSurvivor(scene, request.Survivor) : scene.Found.SnapshotProblem;
     }
@@ -85,8 +87,9 @@ public static class RecoveryRules
             .. scene.Members.Where(member => member is { HasData: true, Record.Phase: not MemberPhase.Joining })
                 .Select(member => member.Name),
         ];
-        string choice = fit.Length > 0 ? $"Choose {string.Join(" or ", fit)} instead." :
-            "No voter still has its data, so recover from a snapshot.";
+        string choice = fit.Length > 0
+            ? $"Choose {string.Join(" or ", fit)} instead."
+            : "No voter still has its data, so recover from a snapshot.";
         string why = survivor switch
         {
             null => "is not a member",

@@ -48,8 +48,11 @@ public static class RemovalRules
     private static ClusterAction? FromCluster(Scene scene, MemberScene member, MemberEntry entry)
     {
         if (IsWantedAgain(scene, member))
+        {
             return new ClusterAction.EnterPhase(
                 member.Name, MemberPhase.Ready, "It is needed again to reach spec.replicas.");
+        }
+
         if (!scene.DoViewsAgree)
             return null;
 

@@ -40,8 +40,10 @@ public static class StartRules
                 .Where(volume => volume is { IsOurs: true, IsRetained: false, IsTerminating: false }),
         ];
         if (!scene.HasFormed && ours.FirstOrDefault(volume => volume.MarkedFor != 0) is { } marked)
+        {
             return new ClusterAction.LatchCluster(
                 marked.MarkedFor, $"Restored the cluster ID from the volume of {marked.Member}.");
+        }
 
         if (ours.FirstOrDefault(volume => scene.Found.Record.Find(volume.Member) is null) is { } unknown)
             return Recall(scene, unknown);
@@ -139,8 +141,10 @@ public static class StartRules
             return null;
 
         if (!scene.HasFormed)
+        {
             return new ClusterAction.Join(
                 volume.Member, serial, IsSeed: true, "An unused volume already exists for it.");
+        }
 
         MemberPhase phase = volume.MarkedFor == 0 ? MemberPhase.Joining : MemberPhase.Ready;
         return new ClusterAction.Recall(
