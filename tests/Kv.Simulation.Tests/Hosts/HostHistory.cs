@@ -96,6 +96,8 @@ internal sealed class HostHistory
         log.AppendSnapshot(new LogSnapshot(last, FirstTerm, conf));
         log.Sync();
         log.Close();
+        for (string? folder = files.Snapshots; folder is not null; folder = Path.GetDirectoryName(folder))
+            disk.SyncDirectory(folder);
     }
 
     private static ConfState VotersOf(IEnumerable<ClusterMember> members) =>
