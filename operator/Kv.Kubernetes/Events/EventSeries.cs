@@ -5,8 +5,9 @@ using Kv.Kubernetes.Models;
 namespace Kv.Kubernetes.Events;
 
 /// <summary>Writes events, and counts up the one that is there when the same is told again within six minutes, so that
-/// a fault that lasts for hours is one line and not a thousand. An object may have a burst of different ones, and then
-/// one in five minutes (the numbers are client-go's).</summary>
+/// a fault that lasts for hours is one line and not a thousand. Normal events record decisions and are all
+/// written. Warnings can quote errors that differ each time, so for each object and reason there is a burst of them,
+/// and then one in five minutes (the numbers are client-go's).</summary>
 internal sealed class EventSeries(IKubernetesClient client, string controller, string instance, TimeProvider time)
 {
     private const int KnownMax = 4096;
@@ -31,7 +32,7 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
             _known.Remove(key); // it has expired at the server
         }
 
-        if (!BudgetOf(key.Uid).TryTake())
+        if (told.Type == EventType.Warning && !BudgetOf($"{key.Uid} {key.Reason}").TryTake())
             return false;
         var written = await client.CreateAsync(NewEvent(told), cancelled);
         _known[key] = new Series(written) { LastAt = time.GetTimestamp() };
@@ -70,13 +71,13 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
         Type = told.Type.ToString(),
     };
 
-    private TokenBucket BudgetOf(string uid)
+    private TokenBucket BudgetOf(string key)
     {
-        if (!_budgets.TryGetValue(uid, out var budget))
+        if (!_budgets.TryGetValue(key, out var budget))
         {
             if (_budgets.Count >= KnownMax)
                 _budgets.Clear(); // rather a few events more than memory without end
-            _budgets[uid] = budget = new TokenBucket(PerSecondOfObject, BurstOfObject, time);
+            _budgets[key] = budget = new TokenBucket(PerSecondOfObject, BurstOfObject, time);
         }
 
         return budget;

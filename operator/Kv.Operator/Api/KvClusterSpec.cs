@@ -74,6 +74,11 @@ public sealed class KvClusterSpec : ApiModel
         "an existing cluster.")]
     public TlsSpec? Tls { get; set; }
 
+    [Description(
+        "The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they " +
+        "use their client certificates. This field does not enable authentication.")]
+    public AuthSpec? Auth { get; set; }
+
     [Description("CPU and memory requests and limits of each member.")]
     public V1ResourceRequirements? Resources { get; set; }
 

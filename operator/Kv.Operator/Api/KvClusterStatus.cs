@@ -89,6 +89,9 @@ public sealed class KvClusterStatus : ApiModel
     [Description("Earliest expiry time of the cluster's certificates.")]
     public DateTime? CertificatesExpireAt { get; set; }
 
+    [Description("Current step of a CA rotation. Absent if no rotation is in progress.")]
+    public string? AuthorityRotation { get; set; }
+
     [Description("State of the snapshot schedule in spec.snapshots.")]
     public KvScheduleStatus? Snapshots { get; set; }
 

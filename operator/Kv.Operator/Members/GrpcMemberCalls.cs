@@ -23,7 +23,15 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
     {
         try
         {
-            return await LookAsync(member, stop);
+            MemberReport report = await LookAsync(member, stop);
+            bool hasIdentity = member.Trust is not null || member.Login is not null;
+            return hasIdentity && report.Members is not null && report.Answer.LeaderId == report.Answer.Id
+                ? report with { Denial = await CheckRootAsync(member, stop) }
+                : report;
+        }
+        catch (RpcException refused) when (IsLockedOut(refused))
+        {
+            throw new MemberCallException(refused.Status.Detail, refused);
         }
         catch (RpcException) when (!stop.IsCancellationRequested)
         {
@@ -43,6 +51,8 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
             bool isShutOut = !isAboutTrust && IsShutOut(member, refused);
             string detail = (isAboutTrust ? InnermostOf(refused).Message : refused.Status.Detail).Split('\n')[0];
             string hint = isShutOut ? " The member may not trust the operator's client certificate." : "";
+            if (IsLockedOut(refused))
+                hint = ". Set spec.auth.secretName to a Secret with the credentials of a root user.";
             throw new MemberCallException($"{detail}{hint} ({refused.StatusCode})", refused)
             {
                 IsUntrusted = isAboutTrust || isShutOut,
@@ -128,10 +138,50 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
                 },
                 options), ChangeLimit, stop);
 
+    // A token that is unknown right after the login has not reached this member yet.
+    private static bool IsLockedOut(RpcException refused) =>
+        MemberLogin.IsDenied(refused) && refused.StatusCode != StatusCode.Unauthenticated;
+
+    // Any user may look at a cluster. A missing role should be reported before a repair depends on it.
+    private async Task<string?> CheckRootAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        try
+        {
+            await LoggedInAsync(member, LookLimit, async options => await new Auth.AuthClient(channels.For(member))
+                .RoleListAsync(new AuthRoleListRequest(), options), stop);
+            return null;
+        }
+        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        {
+            return IsLockedOut(refused) ? refused.Status.Detail : null;
+        }
+    }
+
+    private async Task<T> LoggedInAsync<T>(
+        MemberEndpoint member, TimeSpan limit, Func<CallOptions, Task<T>> call, CancellationToken stop)
+    {
+        try
+        {
+            return await call(Within(limit, member.Login?.Token, stop));
+        }
+        catch (RpcException refused) when (member.Login is { } login && MemberLogin.IsDenied(refused))
+        {
+            await login.RenewAsync(channels, member, Within(ChangeLimit, token: null, stop));
+            return await call(Within(limit, login.Token, stop));
+        }
+    }
+
     private async Task<MemberReport> LookAsync(MemberEndpoint member, CancellationToken stop)
     {
+        MemberReport report = await LoggedInAsync(member, LookLimit, options => LookAsync(member, options, stop), stop);
+        if (report.Members is not null)
+            member.Login?.NoteVoter(member);
+        return report;
+    }
+
+    private async Task<MemberReport> LookAsync(MemberEndpoint member, CallOptions options, CancellationToken stop)
+    {
         CallInvoker invoker = channels.For(member);
-        CallOptions options = Within(LookLimit, stop);
         Task<IReadOnlyList<MemberLine>?> list = ListAsync(invoker, options);
         Task<string> version = channels.ClusterVersionAsync(member, LookLimit, stop);
         StatusResponse status =
@@ -200,7 +250,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
                 }),
             ];
         }
-        catch (RpcException)
+        catch (RpcException refused) when (!MemberLogin.IsDenied(refused))
         {
             return null; // a learner refuses; a voter without a quorum cannot
         }
@@ -241,7 +291,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
     {
         try
         {
-            return await call(channels.For(member), Within(limit, stop));
+            return await LoggedInAsync(member, limit, async options => await call(channels.For(member), options), stop);
         }
         catch (RpcException refused) when (!stop.IsCancellationRequested)
         {
@@ -250,8 +300,13 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
         }
     }
 
-    private CallOptions Within(TimeSpan limit, CancellationToken stop) =>
-        new(TraceHeaders(), clock.GetUtcNow().UtcDateTime + limit, stop);
+    private CallOptions Within(TimeSpan limit, string? token, CancellationToken stop)
+    {
+        global::Grpc.Core.Metadata? headers = TraceHeaders();
+        if (token is not null)
+            (headers ??= []).Add("token", token);
+        return new CallOptions(headers, clock.GetUtcNow().UtcDateTime + limit, stop);
+    }
 
     // What a member does for a reconcile whose trace is exported shows within that trace (W3C Trace Context).
     private static global::Grpc.Core.Metadata? TraceHeaders() =>

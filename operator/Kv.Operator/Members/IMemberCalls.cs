@@ -7,6 +7,7 @@ namespace Kv.Operator.Members;
 public interface IMemberCalls
 {
     /// <summary>Null if it does not answer.</summary>
+    /// <exception cref="MemberCallException">It does not accept the operator's credentials.</exception>
     Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop);
 
     /// <summary>Asks one that is not ours, and so may be anything.</summary>

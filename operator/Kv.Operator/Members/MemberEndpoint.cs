@@ -6,6 +6,9 @@ public sealed record MemberEndpoint(string Member, Uri Address, string Host)
 {
     /// <summary>What to trust and to show; null without TLS.</summary>
     public MemberTrust? Trust { get; init; }
+
+    /// <summary>Null if the spec names no user.</summary>
+    public MemberLogin? Login { get; init; }
 }
 
 /// <summary>PEM texts: whom to trust, and what to show when certificates are asked for; empty for nothing.</summary>

@@ -6,7 +6,11 @@ namespace Kv.Operator.Members;
 /// <param name="Answer">Its own state.</param>
 /// <param name="Members">The members after a linearizable read through it; null if that was not answered.</param>
 /// <param name="HasAlarms">Whether it says that alarms are raised.</param>
-public sealed record MemberReport(MemberAnswer Answer, IReadOnlyList<MemberLine>? Members, bool HasAlarms);
+public sealed record MemberReport(MemberAnswer Answer, IReadOnlyList<MemberLine>? Members, bool HasAlarms)
+{
+    /// <summary>The error that shows that the operator lacks the root role. Only the leader is asked.</summary>
+    public string? Denial { get; init; }
+}
 
 /// <summary>One line of the member list as the API has it.</summary>
 public sealed record MemberLine(ulong Id, string Name, string PeerUrl, bool IsLearner)

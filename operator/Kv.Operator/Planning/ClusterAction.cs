@@ -10,6 +10,7 @@ public enum Obstacle
     ForeignObject,
     CertManagerMissing,
     NotAllowed,
+    AccessDenied,
     UnexpectedMembers,
     DataLost,
     QuorumLost,

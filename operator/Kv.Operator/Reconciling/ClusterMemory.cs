@@ -24,6 +24,8 @@ public sealed class ClusterMemory
 
     public int LeaderMoveFailures { get; set; }
 
+    public ClusterAccess Access { get; } = new();
+
     public AdoptionProgress Adoption { get; } = new();
 
     /// <summary>When history could not be given up, and why.</summary>

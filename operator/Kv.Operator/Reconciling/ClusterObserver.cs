@@ -32,9 +32,10 @@ public sealed class ClusterObserver(
 
         // Of a cluster that goes nothing is asked: it must go though nobody answers.
         IReadOnlyList<MemberEndpoint> endpoints =
-            wanted.IsDeleting ? [] : EndpointsOf(layout, pods, certificates.Trust);
-        MemberReport[] reports = await AskAsync(endpoints, record.ClusterId, stop);
-        SourceLook? source = await new SourceReader(client, calls).LookAsync(layout, wanted, record, reports, stop);
+            wanted.IsDeleting ? [] : await EndpointsAsync(layout, pods, certificates.Trust, memory.Access, stop);
+        (MemberReport[] reports, string? denial) = await AskAsync(endpoints, record.ClusterId, stop);
+        SourceLook? source = await new SourceReader(client, calls, memory.Access.Login)
+            .LookAsync(layout, wanted, record, reports, stop);
         if (source is not null)
         {
             endpoints = [.. endpoints, .. source.Endpoints];
@@ -77,21 +78,40 @@ public sealed class ClusterObserver(
         {
             Snapshot = snapshot,
             CertificatesEndAt = certificates.EndsAt,
+            AuthorityRotation = certificates.Rotation,
+            Denial = denial is null ? null : memory.Access.OnDenied(layout, certificates.Trust, denial),
         };
     }
 
     /// <summary>What members of this cluster told. The address of a pod that is gone may be another's by now, and be
     /// that of a member of another cluster: its list of members would make strangers of ours.</summary>
     /// <param name="clusterId">0 while it is not known.</param>
-    private async Task<MemberReport[]> AskAsync(
+    private async Task<(MemberReport[] Reports, string? Denial)> AskAsync(
         IReadOnlyList<MemberEndpoint> endpoints, ulong clusterId, CancellationToken stop)
     {
-        MemberReport?[] reports = await Task.WhenAll(endpoints.Select(each => calls.AskAsync(each, stop)));
-        return
+        (MemberReport? Report, string? Denial)[] answers =
+            await Task.WhenAll(endpoints.Select(each => AskAsync(each, stop)));
+        MemberReport[] reports =
         [
-            .. reports.OfType<MemberReport>()
+            .. answers.Select(each => each.Report).OfType<MemberReport>()
                 .Where(report => clusterId == 0 || report.Answer.ClusterId == clusterId),
         ];
+        IEnumerable<string?> denials = reports.Any(report => report.Members is not null)
+            ? reports.Select(report => report.Denial)
+            : answers.Select(each => each.Denial);
+        return (reports, denials.FirstOrDefault(each => each is not null));
+    }
+
+    private async Task<(MemberReport? Report, string? Denial)> AskAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        try
+        {
+            return (await calls.AskAsync(member, stop), null);
+        }
+        catch (MemberCallException denied)
+        {
+            return (null, denied.Message);
+        }
     }
 
     /// <summary>Asked only when a store is to be shortened: nothing else has to wait for it.</summary>
@@ -162,8 +182,10 @@ public sealed class ClusterObserver(
             to.Add(found);
     }
 
-    private static List<MemberEndpoint> EndpointsOf(ClusterLayout layout, IEnumerable<V1Pod> pods, MemberTrust? trust)
+    private async Task<List<MemberEndpoint>> EndpointsAsync(
+        ClusterLayout layout, IEnumerable<V1Pod> pods, MemberTrust? trust, ClusterAccess access, CancellationToken stop)
     {
+        await access.RefreshAsync(client, layout, clock.GetUtcNow(), stop);
         if (layout.HasClientTls && trust is null)
             return []; // without certificates there is nothing to say to anybody yet
 
@@ -178,6 +200,7 @@ public sealed class ClusterObserver(
                     layout.HostOf(pod.Name()))
                 {
                     Trust = trust,
+                    Login = access.Login,
                 }),
         ];
     }

@@ -71,9 +71,12 @@ public sealed class ClusterReconciler(
         var observer = new ClusterObserver(objects, client, calls, _zones, clock);
         Observation seen = await observer.ObserveAsync(
             layout, wanted, memory, certificates ?? ClusterCertificates.None, stop);
-        ClusterRecord record = RecordTimers.Refresh(wanted, seen.Found);
+
+        // Members that refuse the operator are not silent: that time must not count towards their replacement.
+        bool isLockedOut = AccessReport.IsLockedOut(wanted, seen);
+        ClusterRecord record = isLockedOut ? seen.Found.Record : RecordTimers.Refresh(wanted, seen.Found);
         FoundCluster found = seen.Found with { Record = record };
-        Step step = PlanStep(wanted, found, obstacle, isBlind: certificates is null);
+        Step step = AccessReport.Add(PlanStep(wanted, found, obstacle, certificates is null), seen, isLockedOut);
         step = step with { AdoptionDelay = memory.Adoption.Observe(new Scene(wanted, found), step) };
 
         if (!step.Action.IsPassive && !mayAct)
@@ -110,7 +113,7 @@ public sealed class ClusterReconciler(
             {
                 await _hands.DoAsync(layout, seen, memory, step.Action, stop);
                 memory.Adoption.Refusal = null;
-                ReconcileSpan.AddEvent(step.Action.GetType().Name, EventText.Of(step.Action));
+                ReconcileSpan.AddEvent(EventReasons.Of(step.Action), EventText.Of(step.Action));
                 ClusterRecord concluded = step.Action.Conclude(record, seen.Found.Now);
                 if (!ReferenceEquals(concluded, record))
                     await ReportAsync(layout, seen, concluded, step, stop);
@@ -247,15 +250,19 @@ public sealed class ClusterReconciler(
         V1KvCluster changed = KubernetesJson.Clone(layout.Cluster);
         changed.Status = status;
         V1KvCluster written = await client.UpdateStatusAsync(changed, stop);
+        if (status.AuthorityRotation != layout.Cluster.Status?.AuthorityRotation)
+        {
+            string text = status.AuthorityRotation ?? "The CA rotation is complete. The old CA is no longer trusted.";
+            events.Publish(written, isWarning: false, EventReasons.RotateAuthority, text);
+        }
+
         return new ClusterLayout(written, defaults);
     }
 
     private void Tell(V1KvCluster cluster, ClusterMemory memory, Step step)
     {
         bool isSilent = step.Action is ClusterAction.Nothing or ClusterAction.Wait;
-        string reason = step.Action is ClusterAction.Blocked blocked
-            ? blocked.Obstacle.ToString()
-            : step.Action.GetType().Name;
+        string reason = EventReasons.Of(step.Action);
         string text = EventText.Of(step.Action);
         if (isSilent || memory.LastEvent == (reason, text))
             return;

@@ -92,7 +92,7 @@ public static class Conditions
     private static void Available(Writer writer, Scene scene, Step step)
     {
         Quorum quorum = scene.Quorum;
-        if (quorum.Holds)
+        if (quorum.Holds || (step.IsLockedOut && scene.HasFormed))
         {
             // Without numbers: each member that comes and goes would otherwise change a condition that stays true.
             writer.Set("Available", true, "QuorumServes", "A quorum of voters is healthy.");

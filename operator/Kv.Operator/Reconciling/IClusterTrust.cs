@@ -20,6 +20,9 @@ public interface IClusterTrust
 public sealed record ClusterCertificates(MemberTrust? Trust, DateTimeOffset? EndsAt)
 {
     public static ClusterCertificates None { get; } = new(null, null);
+
+    /// <summary>The step of a CA rotation; empty if there is none, null if that is not known.</summary>
+    public string? Rotation { get; init; }
 }
 
 /// <summary>A certificate has been asked for and is not there yet; the message goes behind "Waiting for".</summary>

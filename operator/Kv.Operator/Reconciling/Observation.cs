@@ -18,6 +18,12 @@ public sealed record Observation(
     /// <summary>When the certificate ends that ends first; null if none is known.</summary>
     public DateTimeOffset? CertificatesEndAt { get; init; }
 
+    /// <summary>The step of a CA rotation; empty if there is none, null if that is not known.</summary>
+    public string? AuthorityRotation { get; init; }
+
+    /// <summary>Why the cluster refuses the operator, and what to do; null if it does not.</summary>
+    public string? Denial { get; init; }
+
     public MemberEndpoint? EndpointOf(string member) => Endpoints.FirstOrDefault(each => each.Member == member);
 
     /// <summary>A member that has a quorum behind it, the leader if it can be: whom to ask for changes.</summary>

@@ -12,7 +12,7 @@ namespace Kv.Operator.Reconciling;
 /// <summary>Asks the members of an etcd cluster that is being adopted, at the endpoints that the specification names
 /// and at the URLs that they themselves tell. What answers there may be anything, and is believed only if it is of the
 /// right cluster.</summary>
-internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls)
+internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls, MemberLogin? login)
 {
     /// <summary>The minor versions of etcd that members of ours are known to join.</summary>
     private static readonly Version[] Known = [new(3, 5)];
@@ -161,6 +161,7 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls)
         var endpoint = new MemberEndpoint($"~{url.Authority}", url, url.Host)
         {
             Trust = url.Scheme == "https" ? trust : null,
+            Login = login,
         };
         try
         {

@@ -17,11 +17,17 @@ public static class StatusReport
         var scene = new Scene(step.Wanted, seen.Found with { Record = record });
         StatusRecord.Write(record, status);
         foreach (KvMemberStatus line in status.Members!)
-            Describe(line, scene, seen);
+        {
+            if (step.IsLockedOut)
+                line.Healthy = AccessReport.IsReady(scene.Members.First(member => member.Name == line.Name));
+            else
+                Describe(line, scene, seen);
+        }
 
         status.ObservedGeneration = layout.Cluster.Generation();
         status.Replicas = scene.StayingCount;
-        status.ReadyReplicas = scene.Members.Count(member => member.IsHealthy && member.Pod?.ReadySince is not null);
+        status.ReadyReplicas = scene.Members.Count(
+            member => (member.IsHealthy || step.IsLockedOut) && member.Pod?.ReadySince is not null);
         status.Selector = string.Join(',', layout.Selector().Select(label => $"{label.Key}={label.Value}"));
         status.Image = ImageOf(layout, scene, status.Image);
         status.Version = OldestOf(status.Members.Select(line => line.Version)) ?? status.Version;
@@ -31,6 +37,8 @@ public static class StatusReport
             ? QuotaOf(layout, seen, status.DefaultQuota)
             : status.DefaultQuota;
         status.CertificatesExpireAt = seen.CertificatesEndAt?.UtcDateTime ?? status.CertificatesExpireAt;
+        if (seen.AuthorityRotation is { } rotation)
+            status.AuthorityRotation = rotation.Length > 0 ? rotation : null;
         status.Adoption = AdoptionReport.Make(scene, status.Adoption);
         status.Leader = scene.Members.FirstOrDefault(member => member.IsLeader)?.Name;
         status.Phase = PhaseOf(scene, step);
@@ -117,7 +125,7 @@ public static class StatusReport
         _ when scene.Wanted.IsPaused => "Paused",
         (ClusterAction.Blocked { Obstacle: Obstacle.InvalidSpec }, _) => "Invalid",
         (_, { HasFormed: false }) => "Forming",
-        (_, { Quorum.Holds: false }) => "Unavailable",
+        (_, { Quorum.Holds: false }) when !step.IsLockedOut => "Unavailable",
         (ClusterAction.Blocked, _) => "Blocked",
         (ClusterAction.Nothing, _) => "Running",
         _ => Conditions.ReasonOf(step.Rule),
@@ -142,6 +150,9 @@ public sealed record Step(WantedCluster Wanted, string Rule, ClusterAction Actio
 
     /// <summary>What an adoption has been waiting for too long; see <see cref="AdoptionProgress"/>.</summary>
     public string? AdoptionDelay { get; init; }
+
+    /// <summary>See <see cref="AccessReport.IsLockedOut"/>.</summary>
+    public bool IsLockedOut { get; init; }
 
     public string Message => EventText.Of(Action);
 }

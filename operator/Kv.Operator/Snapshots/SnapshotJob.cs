@@ -53,6 +53,7 @@ public static class SnapshotJob
                     $"--cacert={TlsFolder}/ca.crt", $"--cert={TlsFolder}/tls.crt", $"--key={TlsFolder}/tls.key",
                 },
         ];
+        container.Env = [.. container.Env!, .. SnapshotLogin.Variables(layout.Spec.Auth)];
         if (tls is not null)
         {
             container.VolumeMounts!.Add(new V1VolumeMount { Name = TlsVolume, MountPath = TlsFolder, ReadOnly = true });

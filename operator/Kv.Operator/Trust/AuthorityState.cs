@@ -23,6 +23,15 @@ public sealed record AuthorityState(IssuedCertificate Current)
     /// <summary>Whether no change is under way.</summary>
     public bool IsSteady => this is { Next: null, Previous: null };
 
+    /// <summary>The current step, for the status; empty if no change is under way.</summary>
+    public string Describe() => this switch
+    {
+        { Next: not null } => "CA rotation, step 1 of 2: waiting for members and clients to trust the new CA.",
+        { Previous: not null } =>
+            "CA rotation, step 2 of 2: waiting for members and clients to load certificates from the new CA.",
+        _ => "",
+    };
+
     /// <summary>All that is trusted, in PEM.</summary>
     public string Bundle() => string.Join('\n', new[] { Current, Next, Previous }
         .OfType<IssuedCertificate>().Select(each => each.Certificate.Trim())) + "\n";

@@ -63,12 +63,13 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
                 _checked.TryRemove(uid, out _);
         }
 
-        if (mayChange)
+        // The Service of a new cluster is created right after its first certificates.
+        if (mayChange && layout.Cluster.Status?.Phase is not null)
             _checked[layout.Uid] = new Checked(asked, clock.GetTimestamp(), kept, isSteady);
         return kept;
     }
 
-    /// <returns>What there is, and whether no change of authority is under way.</returns>
+    /// <returns>What there is, and whether no change of authority or addresses is expected.</returns>
     private async Task<(ClusterCertificates Kept, bool IsSteady)> KeepAsync(
         ClusterLayout layout, TlsSpec tls, bool mayChange, CancellationToken stop)
     {
@@ -85,16 +86,23 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
                 layout, layout.PeerTlsSecret, $"{layout.Name} peer", layout.ServerNames(),
                 tls.Peer.Issuer == CertificateIssuer.Operator ? authority : null, mayChange, stop),
         };
-        (V1Secret? member, V1Secret? user) = await ForClientsAsync(layout, tls, authority, mayChange, stop);
+        ServiceAddresses addresses = await ServiceAddresses.ReadAsync(client, layout, stop);
+        (V1Secret? member, V1Secret? user) = await ForClientsAsync(layout, addresses, authority, mayChange, stop);
         DateTimeOffset? end = new[] { peer, member, user }.Select(EndOf).Min();
-        return (new ClusterCertificates(TrustOf(member), end), authority is null or { IsSteady: true });
+        return (
+            new ClusterCertificates(TrustOf(member), end) { Rotation = authority?.Describe() ?? "" },
+            authority is null or { IsSteady: true } && addresses.AreFinal);
     }
 
     /// <summary>What members show to clients, and what clients show if the operator issues it.</summary>
     private async Task<(V1Secret? Member, V1Secret? User)> ForClientsAsync(
-        ClusterLayout layout, TlsSpec tls, AuthorityState? authority, bool mayChange, CancellationToken stop)
+        ClusterLayout layout,
+        ServiceAddresses addresses,
+        AuthorityState? authority,
+        bool mayChange,
+        CancellationToken stop)
     {
-        if (tls.Client is null)
+        if (layout.Spec.Tls is not { Client: not null } tls)
             return (null, null);
         if (tls.Client.Issuer == CertificateIssuer.CertManager)
             return (await ManagedAsync(layout, layout.ClientTlsSecret, stop), null);
@@ -104,7 +112,7 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
             : await LeafAsync(layout, layout.UserTlsSecret, $"{layout.Name} user", [], issuer, mayChange, stop);
         V1Secret? member = await LeafAsync(
             layout, layout.ClientTlsSecret, $"{layout.Name} member",
-            [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? []], issuer, mayChange, stop);
+            [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? [], .. addresses.All], issuer, mayChange, stop);
         return (member, user);
     }
 

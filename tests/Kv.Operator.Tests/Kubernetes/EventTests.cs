@@ -82,15 +82,24 @@ public sealed class EventTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_object_may_have_a_burst_and_then_one_in_five_minutes()
+    public async Task Decisions_are_written_however_many_there_are()
+    {
+        for (int each = 1; each <= 100; each++)
+            _recorder.Publish(Pod, "Reason", $"decision {each}");
+
+        Assert.Equal("decision 100", (string?)(await _server.RequestAsync(Post, 100)).Json?["note"]);
+    }
+
+    [Fact]
+    public async Task An_object_may_have_a_burst_of_warnings_and_then_one_in_five_minutes()
     {
         for (int each = 0; each < 40; each++)
-            _recorder.Publish(Pod, "Reason", $"note {each}");
+            _recorder.Publish(Pod, "Reason", $"note {each}", EventType.Warning);
         var other = new V1Pod { Metadata = { Name = "b", NamespaceProperty = "n", Uid = "u-2" } };
-        _recorder.Publish(other, "Reason", "of another object");
+        _recorder.Publish(other, "Reason", "of another object", EventType.Warning);
         await _server.RequestAsync(Post, 26);
         _time.Advance(TimeSpan.FromMinutes(5));
-        _recorder.Publish(Pod, "Reason", "later");
+        _recorder.Publish(Pod, "Reason", "later", EventType.Warning);
 
         var last = await _server.RequestAsync(Post, 27);
         Assert.Equal("later", (string?)last.Json?["note"]);

@@ -140,6 +140,7 @@ internal static class Misfortunes
             harness.Change(cluster => cluster.Status = new KvClusterStatus { ClusterId = "c1" });
             harness.Members.EtcdClusterId = 0xc2;
         })),
+        ("authentication", () => AfterAsync(1, 3, harness => harness.Members.NeedsLogin = true)),
         ("a pause", () => AfterAsync(1, 3, harness => harness.Change(cluster => cluster.Spec.Paused = true))),
         ("a pod without a node", () => TroubledAsync(PodTrouble.Unschedulable)),
         ("a pod without its image", () => TroubledAsync(PodTrouble.ImageMissing)),

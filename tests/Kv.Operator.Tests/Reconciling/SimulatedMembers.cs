@@ -44,6 +44,9 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
     /// <summary>The error that every request for a new learner gets; null if learners are accepted.</summary>
     public string? LearnerRefusal { get; set; }
 
+    /// <summary>Whether authentication is enabled: members then answer only an operator with a login.</summary>
+    public bool NeedsLogin { get; set; }
+
     public string EtcdVersion { get; set; } = "3.5.30";
 
     /// <summary>How the members of an etcd cluster speak with each other.</summary>
@@ -159,6 +162,8 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     public Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop)
     {
+        if (NeedsLogin && member.Login is null && Answers(member.Member))
+            return Task.FromException<MemberReport?>(new MemberCallException("etcdserver: user name is empty"));
         try
         {
             return Task.FromResult(fate.Read(

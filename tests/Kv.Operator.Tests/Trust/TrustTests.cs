@@ -36,6 +36,38 @@ public sealed class TrustTests : IDisposable
     }
 
     [Fact]
+    public async Task The_server_certificate_covers_loopback_and_the_addresses_of_the_Service()
+    {
+        ClusterLayout layout = Layout(new TlsSpec { Client = new ClientTlsSpec() });
+        await PrepareAsync(layout);
+        _api.Add(new V1Service
+        {
+            Metadata = layout.OwnedMetadata(layout.ClientService),
+            Spec = { ClusterIP = "10.96.0.7" },
+            Status = { LoadBalancer = new() { Ingress = [new() { Hostname = "lb.example" }] } },
+        });
+
+        using var leaf = X509Certificate2.CreateFromPem((await PrepareAsync(layout))!.Certificate);
+
+        Assert.All(["127.0.0.1", "::1", "10.96.0.7", "lb.example"], name => Assert.True(leaf.MatchesHostname(name)));
+    }
+
+    [Fact]
+    public async Task A_rotation_of_the_authority_shows_its_steps()
+    {
+        using var harness = new Harness(replicas: 1, new TlsSpec { Client = new ClientTlsSpec() });
+        await harness.SettleAsync();
+
+        harness.Change(cluster => cluster.SetAnnotation(Names.RotateAuthority, "1"));
+        await harness.StepAsync();
+        Assert.Contains("step 1 of 2", harness.Cluster!.Status.AuthorityRotation, StringComparison.Ordinal);
+        await harness.SettleAsync();
+
+        Assert.Null(harness.Cluster.Status.AuthorityRotation);
+        Assert.Equal(3, harness.Events.Count(line => line.Contains(" RotateAuthority ", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task An_authority_and_leaves_for_all_names_are_made_once()
     {
         ClusterLayout layout = Layout(new TlsSpec

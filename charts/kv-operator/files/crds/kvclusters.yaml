@@ -55,6 +55,18 @@ spec:
           spec:
             type: object
             properties:
+              auth:
+                description: The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they use their client certificates. This field does not enable authentication.
+                type: object
+                required:
+                - secretName
+                properties:
+                  secretName:
+                    description: Name of a Secret with the keys username and password. The user must have the root role.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
               bootstrap:
                 description: "Source of the cluster's initial data: a snapshot or a running etcd cluster. If unset, the cluster starts empty. Cannot be added or removed later."
                 type: object
@@ -881,6 +893,9 @@ spec:
                   phase:
                     description: "Phase of the adoption: Joining, AwaitingFinalize, Finalizing or Adopted."
                     type: string
+              authorityRotation:
+                description: Current step of a CA rotation. Absent if no rotation is in progress.
+                type: string
               certificatesExpireAt:
                 description: "Earliest expiry time of the cluster's certificates."
                 type: string

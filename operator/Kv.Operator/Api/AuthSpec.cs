@@ -1,0 +1,17 @@
+using System.ComponentModel;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Crds;
+
+namespace Kv.Operator.Api;
+
+public sealed class AuthSpec : ApiModel
+{
+    public const string UserKey = "username";
+    public const string PasswordKey = "password";
+
+    [Required]
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 253)]
+    [Description("Name of a Secret with the keys username and password. The user must have the root role.")]
+    public string SecretName { get; set; } = "";
+}

@@ -1,0 +1,33 @@
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>Tells a cluster that refuses the operator from one that is down. The readiness probe needs a quorum but no
+/// credentials, so the pods show whether clients are served.</summary>
+internal static class AccessReport
+{
+    /// <summary>Whether the cluster serves clients while the operator can learn nothing from its members.</summary>
+    public static bool IsLockedOut(WantedCluster wanted, Observation seen)
+    {
+        if (seen.Denial is null || seen.Found.Members is not null)
+            return false;
+        var scene = new Scene(wanted, seen.Found);
+        MemberScene[] voters =
+            [.. scene.Members.Where(member => !scene.HasFormed || member.Record.Phase != MemberPhase.Joining)];
+        return new Quorum(voters.Length, voters.Count(IsReady)).Holds;
+    }
+
+    public static bool IsReady(MemberScene member) => member.Pod is { IsTerminating: false, ReadySince: not null };
+
+    /// <summary>Adds the denial to a step. Steps that need no access, such as recreating a pod, still run.</summary>
+    public static Step Add(Step step, Observation seen, bool isLockedOut)
+    {
+        step = step with { IsLockedOut = isLockedOut };
+        if (seen.Denial is not { } denial || step.Wanted is not { IsPaused: false, Problem: null })
+            return step;
+        var denied = new ClusterAction.Blocked(Obstacle.AccessDenied, denial);
+        return step.Action is ClusterAction.Nothing || (isLockedOut && step.Action.IsPassive)
+            ? step with { Action = denied }
+            : step with { Beside = step.Beside ?? denied };
+    }
+}

@@ -1,0 +1,72 @@
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Members;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>The credentials that <c>spec.auth</c> names, and what to do if the cluster refuses the operator.</summary>
+public sealed class ClusterAccess
+{
+    private static readonly TimeSpan ReadAgainAfter = TimeSpan.FromMinutes(1);
+
+    private string? _secretName;
+    private DateTimeOffset _readAt;
+
+    /// <summary>Null if the spec names no Secret, or the Secret is missing or incomplete.</summary>
+    public MemberLogin? Login { get; private set; }
+
+    public async Task RefreshAsync(
+        IKubernetesClient client, ClusterLayout layout, DateTimeOffset now, CancellationToken stop)
+    {
+        string? name = layout.Spec.Auth?.SecretName;
+        if (name == _secretName && now - _readAt < ReadAgainAfter)
+            return;
+
+        V1Secret? secret = name is null ? null : await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+        (_secretName, _readAt) = (name, now);
+        (string user, string password) = (Text(secret, AuthSpec.UserKey), Text(secret, AuthSpec.PasswordKey));
+        if (user.Length == 0 || password.Length == 0)
+            Login = null;
+        else if (Login?.Is(user, password) != true)
+            Login = new MemberLogin(user, password);
+    }
+
+    /// <summary>Returns the message for the status. The next look reads the Secret again.</summary>
+    public string OnDenied(ClusterLayout layout, MemberTrust? trust, string error)
+    {
+        _readAt = default;
+        return $"Authentication is enabled, and the cluster refuses the operator ({error}). {Advice(layout, trust)}";
+    }
+
+    private string Advice(ClusterLayout layout, MemberTrust? trust)
+    {
+        if (Login is { User: var user })
+        {
+            return $"Check the password in the Secret {_secretName}, and give its user the root role: " +
+                $"etcdctl user grant-role '{user}' root";
+        }
+
+        if (_secretName is not null)
+            return $"The Secret {_secretName} must exist and have the keys username and password.";
+        if (layout.Spec.Tls?.Client is { RequireClientCertificate: true } && trust is not null)
+        {
+            using var certificate = X509Certificate2.CreateFromPem(trust.Certificate);
+            string name = certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+            return "Give the operator's certificate the root role: " +
+                $"etcdctl user add '{name}' --no-password; etcdctl user grant-role '{name}' root";
+        }
+
+        return "Add a user with the root role, store its username and password in a Secret, and set " +
+            "spec.auth.secretName.";
+    }
+
+    // A Secret made from a file usually ends with a line break.
+    private static string Text(V1Secret? secret, string key) =>
+        secret?.Data is { } data && data.TryGetValue(key, out byte[]? bytes)
+            ? Encoding.UTF8.GetString(bytes).TrimEnd('\r', '\n')
+            : "";
+}

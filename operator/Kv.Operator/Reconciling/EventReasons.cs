@@ -1,0 +1,52 @@
+using System.Diagnostics;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>The reasons of a cluster's events. Users filter by them, so they must survive the renaming of a
+/// type.</summary>
+public static class EventReasons
+{
+    public const string RotateAuthority = "RotateAuthority";
+
+    public static string Of(ClusterAction action) => action switch
+    {
+        ClusterAction.Blocked blocked => blocked.Obstacle.ToString(),
+        ClusterAction.Nothing => "Nothing",
+        ClusterAction.Wait => "Wait",
+        ClusterAction.TakeInHand => "TakeInHand",
+        ClusterAction.LetGo => "LetGo",
+        ClusterAction.LatchCluster => "LatchCluster",
+        ClusterAction.EndAdoption => "EndAdoption",
+        ClusterAction.Join => "Join",
+        ClusterAction.Recall => "Recall",
+        ClusterAction.EnterPhase => "EnterPhase",
+        ClusterAction.Forget => "Forget",
+        ClusterAction.BeginRecovery => "BeginRecovery",
+        ClusterAction.AdvanceRecovery => "AdvanceRecovery",
+        ClusterAction.EndRecovery => "EndRecovery",
+        ClusterAction.AcceptSnapshot => "AcceptSnapshot",
+        ClusterAction.SkipSnapshot => "SkipSnapshot",
+        ClusterAction.TakeSnapshot => "TakeSnapshot",
+        ClusterAction.DropSnapshot => "DropSnapshot",
+        ClusterAction.DropRequest => "DropRequest",
+        ClusterAction.FenceVolume => "FenceVolume",
+        ClusterAction.CreateVolume => "CreateVolume",
+        ClusterAction.MarkVolume => "MarkVolume",
+        ClusterAction.GrowVolume => "GrowVolume",
+        ClusterAction.RetainVolume => "RetainVolume",
+        ClusterAction.DeleteVolume => "DeleteVolume",
+        ClusterAction.CreatePod => "CreatePod",
+        ClusterAction.OpenToClients => "OpenToClients",
+        ClusterAction.DeletePod => "DeletePod",
+        ClusterAction.RestartPod => "RestartPod",
+        ClusterAction.AddLearner => "AddLearner",
+        ClusterAction.Promote => "Promote",
+        ClusterAction.Remove => "Remove",
+        ClusterAction.MoveLeader => "MoveLeader",
+        ClusterAction.Compact => "Compact",
+        ClusterAction.Defragment => "Defragment",
+        ClusterAction.Disarm => "Disarm",
+        _ => throw new UnreachableException($"{action} has no event reason."),
+    };
+}

@@ -1,0 +1,30 @@
+using System.Runtime.CompilerServices;
+using Kv.Operator.Planning;
+using Kv.Operator.Reconciling;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+public sealed class EventReasonTests
+{
+    // Add to this list, but never change or remove a name: users filter and alert by them.
+    private const string Published = """
+        AcceptSnapshot AccessDenied AddLearner AdvanceRecovery BeginRecovery CertManagerMissing Compact Corrupt
+        CreatePod CreateVolume DataLost Defragment DeletePod DeleteVolume Disarm DropRequest DropSnapshot EndAdoption
+        EndRecovery EnterPhase EtcdIsAnother EtcdUnreachable EtcdUnsupported EtcdUntrusted FenceVolume ForeignObject
+        Forget GrowVolume InvalidSpec Join LatchCluster LetGo MarkVolume MembersChanged MoveLeader NotAllowed Nothing
+        OpenToClients Promote QuorumAtRisk QuorumLost Recall RecoveryFailed RecoveryRefused Remove RestartPod
+        RestoreFailed RetainVolume RolloutStalled SkipSnapshot StoreFull TakeInHand TakeSnapshot UnexpectedMembers
+        UnexpectedVersion UnsupportedVersion UpgradeSnapshotFailed Wait
+        """;
+
+    [Fact]
+    public void Every_action_and_obstacle_has_its_published_reason()
+    {
+        IEnumerable<ClusterAction> actions = typeof(ClusterAction).GetNestedTypes()
+            .Where(type => type != typeof(ClusterAction.Blocked))
+            .Select(type => (ClusterAction)RuntimeHelpers.GetUninitializedObject(type))
+            .Concat(Enum.GetValues<Obstacle>().Select(obstacle => new ClusterAction.Blocked(obstacle, "")));
+
+        Assert.Equal(Published.Split(' ', '\n'), actions.Select(EventReasons.Of).Order(StringComparer.Ordinal));
+    }
+}

@@ -1,0 +1,144 @@
+using System.Text;
+using Etcdserverpb;
+using Google.Protobuf;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Members;
+using Kv.Operator.Snapshots;
+
+namespace Kv.Operator.Tests.Scenarios;
+
+/// <summary>A user enables authentication without thinking of the operator, and then follows the status.</summary>
+[Collection(PatientCollection.Name)]
+public sealed class AuthScenarios(ScenarioSite site)
+{
+    private const string Password = "secret";
+
+    private static readonly ByteString Key = ByteString.CopyFromUtf8("kept");
+
+    [Fact]
+    public async Task With_a_password_the_operator_scales_takes_a_snapshot_and_recovers_from_a_survivor()
+    {
+        site.Operator.Start();
+        await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(
+            site, "login", spec => spec.Replicas = 1);
+        await UntilReadyAsync(cluster);
+        await EnableAsync(cluster);
+        await UntilDeniedAsync(cluster, "spec.auth.secretName");
+
+        string secret = await NameSecretAsync(cluster, "wrong");
+        await UntilDeniedAsync(cluster, $"Check the password in the Secret {secret}");
+        await NameSecretAsync(cluster, Password + "\n");
+        await cluster.ChangeAsync("""{"replicas":2}""");
+        V1KvCluster ready = await UntilReadyAsync(cluster);
+        await MustTakeSnapshotAsync(cluster);
+
+        await site.Operator.KillAsync();
+        await site.Client.DeleteAsync<V1PersistentVolumeClaim>($"data-{cluster.Name}-0", site.Space);
+        await site.Client.DeleteAsync<V1Pod>($"{cluster.Name}-0", site.Space);
+        await cluster.UntilPodsAsync("lose a member", pods => pods.Count == 1);
+        site.Operator.Start();
+        await cluster.AnnotateAsync(Names.Recover, $"survivor={cluster.Name}-1,confirm={ready.Uid()}");
+        await cluster.UntilAsync(
+            "recover", found => found.Status.LastRecovery is not null, 2 * ScenarioCluster.Patience);
+        await UntilReadyAsync(cluster);
+
+        RangeResponse kept = await new KV.KVClient(Invoker(cluster)).RangeAsync(
+            new RangeRequest { Key = Key }, await AsRootAsync(cluster));
+        Assert.Equal(1, kept.Count);
+    }
+
+    [Fact]
+    public async Task With_client_certificates_the_status_names_the_user_to_add()
+    {
+        site.Operator.Start();
+        await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "named", spec =>
+        {
+            spec.Replicas = 1;
+            spec.Tls = new TlsSpec { Client = new ClientTlsSpec { RequireClientCertificate = true } };
+        });
+        await UntilReadyAsync(cluster);
+        V1Secret? secret = await site.Client.GetAsync<V1Secret>($"{cluster.Name}-user-tls", site.Space);
+        string Text(string key) => Encoding.UTF8.GetString(secret!.Data![key]);
+        cluster.Trust = new MemberTrust(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
+        await EnableAsync(cluster);
+
+        string user = $"{cluster.Name} member";
+        await UntilDeniedAsync(cluster, $"etcdctl user grant-role '{user}' root");
+        await AddRootUserAsync(cluster, user, await AsRootAsync(cluster));
+        await cluster.ChangeAsync("""{"replicas":2}""");
+
+        Assert.Equal(2, (await UntilReadyAsync(cluster)).Status.ReadyReplicas);
+        await AddRootUserAsync(cluster, $"{cluster.Name} user", await AsRootAsync(cluster));
+        await MustTakeSnapshotAsync(cluster);
+    }
+
+    private static global::Grpc.Core.CallInvoker Invoker(ScenarioCluster cluster) =>
+        cluster.Channels.For(cluster.Serving()[0]);
+
+    private static async Task<V1KvCluster> UntilReadyAsync(ScenarioCluster cluster)
+    {
+        V1KvCluster ready = await cluster.UntilAsync("be ready", ScenarioCluster.IsReady);
+        await cluster.UntilPodsAsync("serve", pods => pods.Count(ScenarioCluster.IsServing) == ready.Spec.Replicas);
+        return ready;
+    }
+
+    private static async Task UntilDeniedAsync(ScenarioCluster cluster, string advice)
+    {
+        V1KvCluster denied = await cluster.UntilAsync($"advise: {advice}", found => found.Status.Conditions!.Any(each =>
+            each is { Type: "Degraded", Reason: "AccessDenied" } &&
+            each.Message!.Contains(advice, StringComparison.Ordinal)));
+        Assert.True(ScenarioCluster.IsTrue(denied, "Available"));
+    }
+
+    private static async Task EnableAsync(ScenarioCluster cluster)
+    {
+        await new KV.KVClient(Invoker(cluster)).PutAsync(new PutRequest { Key = Key });
+        await AddRootUserAsync(cluster, "root", []);
+        await new Auth.AuthClient(Invoker(cluster)).AuthEnableAsync(new AuthEnableRequest());
+    }
+
+    private static async Task AddRootUserAsync(ScenarioCluster cluster, string user, global::Grpc.Core.Metadata headers)
+    {
+        var auth = new Auth.AuthClient(Invoker(cluster));
+        await auth.UserAddAsync(new AuthUserAddRequest { Name = user, Password = Password }, headers);
+        await auth.UserGrantRoleAsync(new AuthUserGrantRoleRequest { User = user, Role = "root" }, headers);
+    }
+
+    private static async Task<global::Grpc.Core.Metadata> AsRootAsync(ScenarioCluster cluster)
+    {
+        AuthenticateResponse login = await new Auth.AuthClient(Invoker(cluster)).AuthenticateAsync(
+            new AuthenticateRequest { Name = "root", Password = Password });
+        return new() { { "token", login.Token } };
+    }
+
+    private async Task<string> NameSecretAsync(ScenarioCluster cluster, string password)
+    {
+        string name = site.NextName("credentials");
+        await site.Client.CreateAsync(new V1Secret
+        {
+            Metadata = new V1ObjectMeta { Name = name, NamespaceProperty = site.Space },
+            Data = new Dictionary<string, byte[]>
+            {
+                ["username"] = "root"u8.ToArray(),
+                ["password"] = Encoding.UTF8.GetBytes(password),
+            },
+        });
+        await cluster.ChangeAsync($$$"""{"auth":{"secretName":"{{{name}}}"}}""");
+        return name;
+    }
+
+    private async Task MustTakeSnapshotAsync(ScenarioCluster cluster)
+    {
+        string name = site.NextName("snapshot");
+        var claim = new ClaimDestination { ClaimName = await site.NewClaimAsync("backups") };
+        await site.Client.CreateAsync(new V1KvSnapshot
+        {
+            Metadata = new V1ObjectMeta { Name = name, NamespaceProperty = site.Space },
+            Spec = new KvSnapshotSpec { Cluster = cluster.Name, Destination = { PersistentVolumeClaim = claim } },
+        });
+        V1KvSnapshot taken = await site.UntilOverAsync(name);
+        Assert.True(SnapshotReport.IsGood(taken), taken.Status.Message);
+    }
+}
