@@ -23,7 +23,7 @@ internal sealed class ConfApplier(StoreParts store, ConfState conf, Inbox inbox)
     public void Apply(in Entry entry, bool isNew, ForwardedRequests forwarded)
     {
         if (!ConfChangeCodec.TryDecode(entry.Data, out ConfChange? change))
-            throw new RaftSafetyException($"Entry {entry.Id} holds a change of the membership that cannot be read.");
+            throw new RaftSafetyException($"Cannot parse the membership change in entry {entry.Id}.");
 
         KvError error = isNew ? ApplyNew(change) : CheckApplied(change);
         ConfChangeV2 effective = error == KvError.None ? change.ToV2() : (change with { Node = NodeId.None }).ToV2();

@@ -145,7 +145,7 @@ public sealed class Replica
                 SkipTicks(happened.Number);
                 break;
             default:
-                throw new UnreachableException($"No rule for {happened.Kind}.");
+                throw new UnreachableException($"Unexpected event {happened.Kind}.");
         }
     }
 

@@ -23,10 +23,10 @@ public static class ProductText
             Show the flags.
 
           {program} --config-file PATH
-            Start with the settings of a file; other flags and the environment then count for nothing.
+            Start a node with the settings in a YAML file. Other flags and ETCD_* variables are ignored.
 
-          {program} snapshot | hashkv | defrag | check
-            Work on the files of a node that is not running; each has its own --help.
+          {program} snapshot | hashkv | defrag | check | copy
+            Manage snapshots and the data files of a stopped node. Each command has its own --help.
 
         """;
 

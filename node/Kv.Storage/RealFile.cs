@@ -62,7 +62,7 @@ internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritab
                 return;
             }
 
-            ThrowUnlessInterrupted("reserve room for");
+            ThrowUnlessInterrupted("allocate space for");
         }
     }
 

@@ -4,6 +4,6 @@ namespace Kv.Storage;
 public static class Remedy
 {
     public const string ReplaceMember =
-        "in a cluster, remove this member and add it again with an empty data directory; "
-        + "a lone member is restored from a snapshot (kv-node snapshot restore)";
+        "remove this member from the cluster and add it again with an empty data directory; if it is the only member, "
+        + "restore it from a snapshot (kv-node snapshot restore)";
 }

@@ -18,7 +18,7 @@ internal static class OtelPairs
             int equal = pair.IndexOf('=', StringComparison.Ordinal);
             string name = equal < 0 ? "" : Uri.UnescapeDataString(pair[..equal].Trim());
             if (name.Length == 0 || name.Any(letter => char.IsWhiteSpace(letter) || char.IsControl(letter)))
-                fault($"{variable}: number {index + 1} is not of the form name=value");
+                fault($"{variable}: item {index + 1} is not of the form name=value");
             else
                 pairs.Add(new(name, Uri.UnescapeDataString(pair[(equal + 1)..].Trim())));
         }
@@ -35,7 +35,7 @@ internal static class OtelPairs
             bool isSound = name.All(letter => char.IsAsciiLetterOrDigit(letter) || NameSigns.Contains(letter))
                 && value.All(letter => letter is >= ' ' and <= '~' and not ',');
             if (!isSound)
-                fault($"{variable}: number {index + 1} cannot be a header");
+                fault($"{variable}: item {index + 1} is not a valid HTTP header");
         }
     }
 }

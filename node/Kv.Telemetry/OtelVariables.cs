@@ -39,7 +39,7 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
         foreach (string exporter in exporters)
         {
             if (exporter is not ("otlp" or "none"))
-                Fault($"{name}: there is no exporter \"{exporter}\", only otlp and none");
+                Fault($"{name}: the exporter \"{exporter}\" is not supported; use otlp or none");
         }
 
         return exporters.Length > 0
@@ -115,7 +115,7 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
             case "http/protobuf":
                 return OtlpTransport.HttpProtobuf;
             case var other:
-                Fault($"{name}: \"{other}\" is not supported, only grpc and http/protobuf");
+                Fault($"{name}: \"{other}\" is not supported; use grpc or http/protobuf");
                 return OtlpTransport.Grpc;
         }
     }
@@ -130,7 +130,7 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
             || url.Host.Length == 0)
         {
             // Not told as it stands: it may hold a password.
-            Fault($"{name} must be a URL of http or https, such as {standard}");
+            Fault($"{name} must be an http or https URL, such as {standard}");
             return new Uri(standard);
         }
 
@@ -166,8 +166,8 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
                 return new SamplingRule(SamplerArgument(), FollowsParent: true);
             case var other:
                 Fault(
-                    $"{Name}: \"{other}\" is not supported, only always_on, always_off, traceidratio and these with " +
-                    "parentbased_ before them");
+                    $"{Name}: \"{other}\" is not supported; use always_on, always_off or traceidratio, optionally " +
+                    "with the prefix parentbased_");
                 return new SamplingRule(0, FollowsParent: true);
         }
     }
@@ -232,7 +232,7 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
     private void CheckFile(string name)
     {
         if (Text(name) is { } path && !File.Exists(path))
-            Fault($"{name}: there is no file {path}");
+            Fault($"{name}: the file {path} does not exist");
     }
 
     // Both signals may come upon the same one.

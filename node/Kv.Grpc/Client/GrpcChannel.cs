@@ -49,7 +49,7 @@ public sealed class GrpcChannel : ChannelBase, IDisposable
     {
         Uri[] given = [.. addresses.Select(address => new Uri(address))];
         if (given.Length == 0)
-            throw new ArgumentException("There is no address.", nameof(addresses));
+            throw new ArgumentException("At least one address is required.", nameof(addresses));
         return new GrpcChannel(given, channelOptions ?? new GrpcChannelOptions());
     }
 

@@ -122,7 +122,7 @@ public sealed class Metadata : IList<Metadata.Entry>
             ArgumentNullException.ThrowIfNull(value);
             Key = Normalize(key);
             if (IsBinary)
-                throw new ArgumentException("The value of a name that ends in -bin is bytes.", nameof(key));
+                throw new ArgumentException("A metadata key that ends in -bin requires a binary value.", nameof(key));
             _text = value;
         }
 
@@ -131,7 +131,7 @@ public sealed class Metadata : IList<Metadata.Entry>
             ArgumentNullException.ThrowIfNull(valueBytes);
             Key = Normalize(key);
             if (!IsBinary)
-                throw new ArgumentException("Only a name that ends in -bin may have bytes for a value.", nameof(key));
+                throw new ArgumentException("A binary value requires a metadata key that ends in -bin.", nameof(key));
             _bytes = valueBytes;
         }
 

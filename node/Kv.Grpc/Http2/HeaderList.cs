@@ -60,7 +60,7 @@ internal sealed class HeaderList : IHeaderDictionary
     public void Add(string key, StringValues value)
     {
         if (ContainsKey(key))
-            throw new ArgumentException($"There is a header {key} already.", nameof(key));
+            throw new ArgumentException($"The header {key} already exists.", nameof(key));
         Append(key, value);
     }
 

@@ -252,7 +252,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         if (isGivenUp)
         {
             if (!IsRequestWhole)
-                _request.Break(new IOException("The client has gone."));
+                _request.Break(new IOException("The client disconnected."));
             lock (_gate)
             {
                 _isGone = true;

@@ -49,7 +49,7 @@ internal static unsafe partial class Nghttp2
         catch (DllNotFoundException missing)
         {
             throw new IOException(
-                $"{Library}, which speaks HTTP/2, cannot be loaded; Debian has it in its package libnghttp2-14",
+                $"cannot load the HTTP/2 library {Library}; install it (on Debian, the package libnghttp2-14)",
                 missing);
         }
     }

@@ -30,7 +30,8 @@ public sealed class LocalAnswer : IDisposable
         {
             return await _call.BeginNextAsync() is null
                 ? default
-                : throw new RpcException(new Status(StatusCode.Internal, "cardinality violation: not one response"));
+                : throw new RpcException(new Status(StatusCode.Internal,
+                    "cardinality violation: expected exactly one response"));
         }
 
         _piece = await _call.ReadSomeAsync(Math.Min(wanted, _left));
@@ -51,7 +52,8 @@ public sealed class LocalAnswer : IDisposable
         {
             return await call.BeginNextAsync() is { } length
                 ? new LocalAnswer(call, length)
-                : throw new RpcException(new Status(StatusCode.Internal, "cardinality violation: not one response"));
+                : throw new RpcException(new Status(StatusCode.Internal,
+                    "cardinality violation: expected exactly one response"));
         }
         catch (Exception fault) when (fault is RpcException or OperationCanceledException)
         {

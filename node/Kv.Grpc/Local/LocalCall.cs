@@ -57,7 +57,11 @@ internal sealed class LocalCall<TRequest, TResponse>
         {
             TResponse? answer = await MoveNext(CancellationToken.None) ? Current : null;
             if (answer is null || await MoveNext(CancellationToken.None))
-                throw new RpcException(new Status(StatusCode.Internal, "cardinality violation: not one response"));
+            {
+                throw new RpcException(new Status(StatusCode.Internal,
+                    "cardinality violation: expected exactly one response"));
+            }
+
             return answer;
         }
     }
@@ -114,7 +118,7 @@ internal sealed class LocalCall<TRequest, TResponse>
                 return read.Buffer;
             WaitForMore(read);
             if (_isOver)
-                throw new RpcException(new Status(StatusCode.Internal, "the answer ended before its end"));
+                throw new RpcException(new Status(StatusCode.Internal, "the response was truncated"));
         }
     }
 

@@ -84,7 +84,7 @@ internal sealed class LocalExchange
         {
             application.DisposeContext(call, exception: null);
             await _requests.Reader.CompleteAsync();
-            await Writer.CompleteAsync(_isBroken ? new IOException("The call was broken off.") : null);
+            await Writer.CompleteAsync(_isBroken ? new IOException("The call was aborted.") : null);
         }
     }
 

@@ -25,7 +25,7 @@ internal static class FirstBytes
             if (isHttp2 is { } known)
                 return known;
             if (isOver)
-                throw new ConnectionAbortedException("The connection ended before it showed its protocol.");
+                throw new ConnectionAbortedException("The connection closed before its protocol could be detected.");
         }
     }
 
@@ -35,7 +35,7 @@ internal static class FirstBytes
     {
         ReadResult read = await input.ReadAsync(cancelled);
         if (read.Buffer.IsEmpty)
-            throw new ConnectionAbortedException("The connection ended before it said anything.");
+            throw new ConnectionAbortedException("The connection closed before the client sent any data.");
         byte first = read.Buffer.FirstSpan[0];
         input.AdvanceTo(read.Buffer.Start);
         return (first == HandshakeRecord, char.IsAsciiLetter((char)first));

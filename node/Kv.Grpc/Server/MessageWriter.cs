@@ -79,7 +79,7 @@ public sealed class MessageWriter : IBufferWriter<byte>
         waiting.CancelAfter(_patience);
         FlushResult flushed = await _pipe!.FlushAsync(waiting.Token);
         if (flushed.IsCompleted || !waiting.TryReset())
-            throw new OperationCanceledException("The client takes no more of the answer.");
+            throw new OperationCanceledException("The client stopped reading the response.");
         _waiting = waiting;
     }
 

@@ -88,7 +88,7 @@ internal sealed class RequestReader
     }
 
     // A body that cannot be read is a client that has gone, and that is a cancellation to whoever waits for it.
-    private static OperationCanceledException Gone(IOException fault) => new("The client has gone.", fault);
+    private static OperationCanceledException Gone(IOException fault) => new("The client disconnected.", fault);
 
     // A caller without a connection has no body to break: it cancels what waits here. Every later read is to end so
     // too.
@@ -96,7 +96,7 @@ internal sealed class RequestReader
     {
         _body!.AdvanceTo(read.Buffer.Start);
         _body.CancelPendingRead();
-        return new OperationCanceledException("The caller has given the call up.");
+        return new OperationCanceledException("The client canceled the call.");
     }
 
     private static RpcException Truncated() => new(new Status(StatusCode.Internal, "unexpected EOF"));

@@ -80,6 +80,6 @@ internal sealed class ResponseStream<T>(GrpcCall call, Marshaller<T> marshaller)
     private void Check(FlushResult flushed)
     {
         if (flushed.IsCompleted)
-            throw new OperationCanceledException("The client has gone.", call.CancellationToken);
+            throw new OperationCanceledException("The client disconnected.", call.CancellationToken);
     }
 }

@@ -26,7 +26,7 @@ internal sealed class SortingPort(
     private const int AcceptedMax = 1024;
 
     // For who takes a port with TLS for one without: a browser shows it, gRPC for Go says that it looks like HTTP/1.
-    private static readonly byte[] InClear = RefusalInClear("This port speaks TLS: use https.\n");
+    private static readonly byte[] InClear = RefusalInClear("This port requires TLS: use https.\n");
 
     private readonly Channel<ConnectionContext> _http1 = Channel.CreateBounded<ConnectionContext>(AcceptedMax);
     private readonly Channel<ConnectionContext> _http2 = Channel.CreateBounded<ConnectionContext>(AcceptedMax);

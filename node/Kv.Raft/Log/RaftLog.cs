@@ -32,7 +32,11 @@ internal sealed class RaftLog
         foreach (Entry entry in restored.Entries)
         {
             if (entry.Index != LastIndex + 1)
-                RaftSafetyException.Throw($"the log has entry {entry.Index} after entry {LastIndex}");
+            {
+                RaftSafetyException.Throw(
+                    $"the Raft log is not contiguous: entry {entry.Index} follows entry {LastIndex}");
+            }
+
             Put(entry);
         }
 
@@ -41,8 +45,8 @@ internal sealed class RaftLog
         if (committed > LastIndex || restored.Applied < _compacted.Index)
         {
             RaftSafetyException.Throw(
-                $"the log reaches from {_compacted.Index} to {LastIndex}, but {committed} is committed and "
-                + $"{restored.Applied} applied");
+                $"the Raft log covers indexes {_compacted.Index} to {LastIndex}, which does not match commit index "
+                + $"{committed} and applied index {restored.Applied}");
         }
 
         Committed = Math.Max(committed, _compacted.Index);

@@ -109,11 +109,11 @@ public static class ConfStates
             ConfState conf = MemberJson.Read(json, Parse);
             return conf.Voters.Count > 0
                 ? conf
-                : throw DamagedRow.Of(path, StoreBucket.Meta, Key, "it names no voter");
+                : throw DamagedRow.Of(path, StoreBucket.Meta, Key, "the stored membership has no voter");
         }
         catch (JsonException fault)
         {
-            throw DamagedRow.Of(path, StoreBucket.Meta, Key, $"it holds no membership: {fault.Message}");
+            throw DamagedRow.Of(path, StoreBucket.Meta, Key, $"cannot parse the stored membership: {fault.Message}");
         }
     }
 

@@ -90,11 +90,14 @@ public static class ForcedCluster
         {
             CorruptDataException.Throw(
                 "members",
-                $"member {self} was removed from the cluster and cannot become one of its own. Restore a snapshot of "
-                + "its page file into a new data directory with 'kv-node snapshot restore --skip-hash-check'");
+                $"cannot force a new cluster: member {self} was removed from its cluster. Restore its database file "
+                + "into a new data directory with 'kv-node snapshot restore --skip-hash-check'");
         }
 
         if (conf.IsJoint)
-            CorruptDataException.Throw("members", "the cluster is between two memberships, which a leader must end");
+        {
+            CorruptDataException.Throw("members",
+                "cannot force a new cluster during a joint membership change: a leader must complete the change first");
+        }
     }
 }

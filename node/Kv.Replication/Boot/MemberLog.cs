@@ -46,10 +46,9 @@ public static class MemberLog
         {
             CorruptDataException.Throw(
                 files.Log,
-                $"the write-ahead log is missing or empty, but the page file {files.PageFile} is there. What was "
-                + "acknowledged last may be in the log only. Put the log back (or point --wal-dir at it); if it is "
-                + "lost, make a new data directory with "
-                + $"'kv-node snapshot restore --skip-hash-check {files.PageFile}'");
+                $"the WAL is missing or empty, but the database file {files.PageFile} exists. The latest acknowledged "
+                + "writes may be only in the WAL. Put the WAL back, or point --wal-dir at it. If it is lost, create a "
+                + $"new data directory with 'kv-node snapshot restore --skip-hash-check {files.PageFile}'");
         }
 
         if (log is null)
@@ -77,10 +76,10 @@ public static class MemberLog
             writer.Dispose();
             CorruptDataException.Throw(
                 files.Log,
-                $"the log ends at index {contents.LastIndex}, but the page file {files.PageFile} contains entries up "
-                + $"to {applied}: entries {contents.LastIndex + 1} to {applied} of the log are missing. Put the "
-                + "missing segments back; if they are lost, make a new data directory with "
-                + $"'kv-node snapshot restore --skip-hash-check {files.PageFile}'");
+                $"the WAL ends at index {contents.LastIndex}, but the database file {files.PageFile} contains entries "
+                + $"up to {applied}: entries {contents.LastIndex + 1} to {applied} of the WAL are missing. Put the "
+                + "missing segments back. If they are lost, create a new data directory with 'kv-node snapshot restore "
+                + $"--skip-hash-check {files.PageFile}'");
         }
 
         Entry[] entries =
@@ -105,8 +104,8 @@ public static class MemberLog
         {
             CorruptDataException.Throw(
                 files.PageFile,
-                $"the page file is missing, but the log {files.Log} tells of snapshots that it holds. Put it back, or "
-                + "restore a snapshot into a new data directory with 'kv-node snapshot restore'");
+                $"the database file is missing, but the WAL {files.Log} refers to snapshots stored in it. Put the file "
+                + "back, or restore a snapshot into a new data directory with 'kv-node snapshot restore'");
         }
     }
 
@@ -138,9 +137,10 @@ public static class MemberLog
         {
             CorruptDataException.Throw(
                 files.PageFile,
-                $"the page file contains entries up to {applied}, but the log {files.Log} begins at "
-                + $"{summary.FirstIndex}, after the snapshot at {newest}: entries between them are missing. Remove "
-                + "this member and add it anew, or restore a snapshot with 'kv-node snapshot restore'");
+                $"the database file contains entries up to {applied}, but the WAL {files.Log} begins at "
+                + $"{summary.FirstIndex}, after the snapshot at {newest}: the entries in between are missing. Remove "
+                + "this member and add it again with an empty data directory, or restore a snapshot with 'kv-node "
+                + "snapshot restore'");
         }
 
         return from;

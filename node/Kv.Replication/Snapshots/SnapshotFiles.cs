@@ -199,8 +199,8 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
     }
 
     private static string Mismatch(ulong found, ulong index) =>
-        $"the page file contains entries up to {found}, but came with a snapshot of those up to {index}. Remove this "
-        + "member and add it anew";
+        $"the database file received from the leader contains entries up to {found}, but its snapshot is at index "
+        + $"{index}. Remove this member and add it again with an empty data directory";
 
     private static bool TryParse(string name, out ulong index)
     {

@@ -23,7 +23,7 @@ internal sealed class DirectoryCheck(IDisk disk, string dataDirectory, string? w
     public ResultTable Run()
     {
         if (!disk.DirectoryExists(_files.Snapshots))
-            throw new CommandFailedException($"there is no data in {dataDirectory}");
+            throw new CommandFailedException($"no member data found in {dataDirectory}; check --data-dir");
         RefuseIfRunning();
 
         ulong? applied = CheckPages();
@@ -60,7 +60,7 @@ internal sealed class DirectoryCheck(IDisk disk, string dataDirectory, string? w
     {
         if (!disk.FileExists(PagePath))
         {
-            AddDamage(PagePath, "the page file is missing; restore from a snapshot (kv-node snapshot restore)");
+            AddDamage(PagePath, "the database file is missing; restore from a snapshot (kv-node snapshot restore)");
             return null;
         }
 
@@ -93,16 +93,16 @@ internal sealed class DirectoryCheck(IDisk disk, string dataDirectory, string? w
         if (applied > summary.LastIndex)
         {
             AddDamage(_files.Log,
-                $"the log ends at entry {summary.LastIndex}, but the page file has taken in entry {applied}: the end "
-                + "of the log is lost. Restore from a snapshot, or start anew from the page file with "
-                + $"kv-node snapshot restore --skip-hash-check {PagePath}");
+                $"the WAL ends at entry {summary.LastIndex}, but the database file contains entries up to {applied}: "
+                + "the end of the WAL is lost. Restore from a snapshot, or create a new data directory from the "
+                + $"database file with kv-node snapshot restore --skip-hash-check {PagePath}");
         }
 
         if (applied + 1 < summary.FirstIndex)
         {
             AddDamage(PagePath,
-                $"the page file has taken in entry {applied}, but the log begins at {summary.FirstIndex}: what "
-                + "lies between is lost. Restore from a snapshot (kv-node snapshot restore)");
+                $"the database file contains entries up to {applied}, but the WAL begins at {summary.FirstIndex}: the "
+                + "entries in between are lost. Restore from a snapshot (kv-node snapshot restore)");
         }
     }
 

@@ -16,7 +16,11 @@ internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
         string source = Path.TrimEndingDirectorySeparator(Path.GetFullPath(from));
         string target = Path.TrimEndingDirectorySeparator(Path.GetFullPath(to));
         if ($"{target}/".StartsWith($"{source}/", StringComparison.Ordinal))
-            throw new CommandFailedException($"{target} is inside of {source}");
+        {
+            throw new CommandFailedException(
+                $"the target {target} is inside the data directory {source}; choose a directory outside it");
+        }
+
         if (disk.DirectoryExists(target))
             return false;
         if (!disk.DirectoryExists(source) || disk.List(source).Count == 0)

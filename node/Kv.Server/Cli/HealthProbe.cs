@@ -19,7 +19,7 @@ internal static class HealthProbe
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out Uri? address) || address.Scheme is not ("http" or "https"))
         {
-            await error.WriteLineAsync($"{url} is no address to ask.");
+            await error.WriteLineAsync($"Cannot probe {url}: expected an http or https URL.");
             return ExitRefused;
         }
 

@@ -49,7 +49,7 @@ public sealed class NodeCommands
     /// <summary>The exit code.</summary>
     public int Run(IReadOnlyList<string> arguments)
     {
-        var root = new RootCommand("Works on the files of a node that is not running.")
+        var root = new RootCommand("Manages snapshots and the data files of a stopped node.")
         {
             Snapshot(), HashKv(), Defrag(), Check(), Copy(), Version(),
         };
@@ -66,7 +66,7 @@ public sealed class NodeCommands
 
     private Command Snapshot()
     {
-        var file = new Argument<string>("filename") { Description = "a snapshot file" };
+        var file = new Argument<string>("filename") { Description = "path of the snapshot file" };
         var status = new Command("status", "Gets backend snapshot status of a given file") { file };
         status.SetAction(parsed =>
             Answer(parsed, () => SnapshotStatus.Read(_disk, parsed.GetRequiredValue(file)).ToTable()));
@@ -82,8 +82,8 @@ public sealed class NodeCommands
     private Command Copy()
     {
         var directory = DataDirectory();
-        var target = new Option<string>("--to") { Description = "the directory to make", Required = true };
-        var command = new Command("copy", "Copies the data directory of a node that is not running")
+        var target = new Option<string>("--to") { Description = "directory to create for the copy", Required = true };
+        var command = new Command("copy", "Copies the data directory of a stopped node")
         {
             directory, target,
         };
@@ -91,7 +91,7 @@ public sealed class NodeCommands
         {
             (string from, string to) = (parsed.GetRequiredValue(directory), parsed.GetRequiredValue(target));
             bool isDone = new DirectoryCopy(_disk, RoomCheck.FreeBytesAt).Run(from, to);
-            _error.WriteLine(isDone ? $"copied {from} to {to}" : $"{to} is there already: nothing to copy");
+            _error.WriteLine(isDone ? $"copied {from} to {to}" : $"{to} already exists: nothing to copy");
         }));
         return command;
     }
@@ -110,7 +110,10 @@ public sealed class NodeCommands
 
     private Command HashKv()
     {
-        var file = new Argument<string>("filename") { Description = "a snapshot file, or the page file of a node" };
+        var file = new Argument<string>("filename")
+        {
+            Description = "path of a snapshot file or of a node's database file",
+        };
         var revision = new Option<long>("--rev")
         {
             Description = "maximum revision to hash (default: latest revision)",
@@ -124,7 +127,7 @@ public sealed class NodeCommands
     private Command Defrag()
     {
         var directory = DataDirectory();
-        var command = new Command("defrag", "Defragments the storage of a node that is not running") { directory };
+        var command = new Command("defrag", "Defragments the database file of a stopped node") { directory };
         command.SetAction(parsed =>
             Answer(parsed, () => Defragmentation.Run(_disk, parsed.GetRequiredValue(directory))));
         return command;
@@ -133,8 +136,11 @@ public sealed class NodeCommands
     private Command Check()
     {
         var directory = DataDirectory();
-        var wal = new Option<string?>("--wal-dir") { Description = "directory of the log, if it has its own" };
-        var command = new Command("check", "Looks for damage in the files of a node that is not running")
+        var wal = new Option<string?>("--wal-dir")
+        {
+            Description = "WAL directory, if it is outside the data directory",
+        };
+        var command = new Command("check", "Checks the data files of a stopped node for corruption")
         {
             directory, wal,
         };

@@ -16,63 +16,71 @@ internal sealed class RestoreCommand
 
     private readonly Argument<string?> _file = new("filename")
     {
-        Description = "a snapshot file",
+        Description = "path of the snapshot file",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
     private readonly Option<string> _data = new("--data-dir")
     {
-        Description = "the directory to make",
+        Description = "data directory to create",
         Required = true,
     };
 
     private readonly Option<string> _wal = TextOption(
-        "--wal-dir", "", "directory for the log, if it shall have its own");
+        "--wal-dir", "", "WAL directory, if it is outside the data directory");
 
     private readonly Option<string> _name = TextOption("--name", "default", "name of this member");
 
     private readonly Option<string> _members = TextOption(
-        "--initial-cluster", "default=http://localhost:2380", "the members of the new cluster: NAME=URL,...");
+        "--initial-cluster", "default=http://localhost:2380",
+        "members of the new cluster, as comma-separated NAME=PEER-URL pairs");
 
     private readonly Option<string> _token = TextOption(
-        "--initial-cluster-token", "etcd-cluster", "tells clusters of the same members apart");
+        "--initial-cluster-token", "etcd-cluster",
+        "token that distinguishes this cluster from others with the same members");
 
     private readonly Option<string> _urls = TextOption(
-        "--initial-advertise-peer-urls", "http://localhost:2380", "where other members find this one");
+        "--initial-advertise-peer-urls", "http://localhost:2380",
+        "comma-separated URLs at which other members reach this member");
 
     private readonly Option<bool> _skip = new("--skip-hash-check")
     {
-        Description = "take a file without a checksum, such as one copied from a data directory",
+        Description = "skip checksum verification; required for a database file copied from a data directory",
     };
 
-    private readonly Option<long> _bump = new("--bump-revision") { Description = "by how much to raise the revision" };
+    private readonly Option<long> _bump = new("--bump-revision")
+    {
+        Description = "number to add to the snapshot's revision (requires --mark-compacted)",
+    };
 
     private readonly Option<bool> _mark = new("--mark-compacted")
     {
-        Description = "mark all before that as compacted (with --bump-revision, and only then)",
+        Description = "mark all revisions before the new one as compacted (requires --bump-revision)",
     };
 
     private readonly Option<string?> _from = new("--from")
     {
-        Description = "fetch the snapshot from there (file:///PATH or s3://BUCKET/KEY); does nothing "
-            + "if the directory is there already",
+        Description = "URL to fetch the snapshot from (file:///PATH or s3://BUCKET/KEY); the restore is skipped if the "
+            + "data directory already exists",
     };
 
     private readonly Option<string?> _sha256 = new("--sha256")
     {
-        Description = "refuse a file with another SHA-256 than this, in hexadecimal (with --from)",
+        Description = "expected SHA-256 of the snapshot, in hexadecimal (requires --from)",
     };
 
     private readonly Option<string?> _endpoint = new("--s3-endpoint")
     {
-        Description = "URL of the service for s3://, if it is not that of AWS; who calls is in the environment",
+        Description = "URL of an S3-compatible service (default: AWS); credentials are read from AWS_ACCESS_KEY_ID and "
+            + "AWS_SECRET_ACCESS_KEY",
     };
 
-    private readonly Option<string?> _region = new("--s3-region") { Description = "region of that service" };
+    private readonly Option<string?> _region = new("--s3-region") { Description = "S3 region (default: us-east-1)" };
 
     private readonly Option<string?> _marker = new("--data-marker")
     {
-        Description = "refuse if this file is there: it remembers that there was data (with --from)",
+        Description = "the node's --data-marker file; if it exists, the member has had data before and the restore is "
+            + "refused (with --from)",
     };
 
     public RestoreCommand(IDisk disk, Func<string, long> freeBytesAt, TextWriter error)
@@ -99,7 +107,7 @@ internal sealed class RestoreCommand
         string? file = parsed.GetValue(_file);
         string? from = parsed.GetValue(_from);
         if (file is null == from is null)
-            throw new CommandFailedException("give the snapshot either as a file name or as --from URL");
+            throw new CommandFailedException("specify the snapshot either as a file name or with --from URL");
         if (file is not null && parsed.GetValue(_sha256) is not null)
             throw new CommandFailedException("--sha256 can only be used with --from");
 
@@ -118,7 +126,7 @@ internal sealed class RestoreCommand
         bool isDone = await restore.RunAsync(place.Location, () => OpenAsync(place, cancelled), cancelled);
         _error.WriteLine(isDone
             ? $"restored {place.Location} into {options.DataDirectory}"
-            : $"{options.DataDirectory} is there already: nothing to restore");
+            : $"{options.DataDirectory} already exists: nothing to restore");
     }
 
     private RestoreOptions ReadOptions(ParseResult parsed)
@@ -148,7 +156,7 @@ internal sealed class RestoreCommand
             return "";
         return text.Length == 2 * SHA256.HashSizeInBytes && text.All(char.IsAsciiHexDigit)
             ? text.ToLowerInvariant()
-            : throw new CommandFailedException($"--sha256 has 64 hexadecimal digits, and '{text}' has not");
+            : throw new CommandFailedException($"--sha256 must be 64 hexadecimal digits, not '{text}'");
     }
 
     /// <summary>The snapshot, and its length in bytes if that is known beforehand.</summary>

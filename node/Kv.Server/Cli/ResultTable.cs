@@ -59,7 +59,7 @@ public sealed record ResultTable(
         uint number => number,
         long number => number,
         ulong number => number,
-        _ => throw new ArgumentException($"No cell has a {value.GetType().Name}."),
+        _ => throw new ArgumentException($"Unsupported cell type {value.GetType().Name}."),
     };
 
     private string ToFields()

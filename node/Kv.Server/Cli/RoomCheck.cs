@@ -9,8 +9,8 @@ internal static class RoomCheck
         if (freeBytes < neededBytes)
         {
             throw new CommandFailedException(
-                $"not enough room in {directory}: {HumanBytes.Format(neededBytes)} are needed, " +
-                $"{HumanBytes.Format(freeBytes)} are free; make the volume larger, or free some of it");
+                $"not enough disk space in {directory}: {HumanBytes.Format(neededBytes)} needed, " +
+                $"{HumanBytes.Format(freeBytes)} free; expand the volume or free up space");
         }
     }
 

@@ -64,7 +64,8 @@ internal static class SnapshotCopy
         if (!hasHash && !skipsHashCheck)
         {
             throw new CommandFailedException(
-                $"{name} is no snapshot: {offset + held} bytes, which are no pages with a checksum at their end");
+                $"{name} is truncated or is not a snapshot: its size ({offset + held} bytes) is not a whole number of "
+                + "pages plus a checksum");
         }
 
         if (!hasHash)
@@ -101,7 +102,7 @@ internal static class SnapshotCopy
         {
             int count = source.Read(offset, chunk.AsSpan(0, (int)Math.Min(ChunkBytes, length - offset)));
             if (count == 0)
-                CorruptDataException.Throw($"{source.Path} at offset {offset}", "the file ends too early");
+                CorruptDataException.Throw($"{source.Path} at offset {offset}", "the file is truncated");
             hash.AppendData(chunk, 0, count);
             target.Write(offset, chunk.AsSpan(0, count));
             offset += count;

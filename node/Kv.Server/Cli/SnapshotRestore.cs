@@ -113,10 +113,10 @@ internal sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         using (var read = pages.BeginRead())
         {
             if (!read.TryOpenBucket("key"u8, out var keys))
-                throw new CommandFailedException("the snapshot has no keys whose revision could be raised");
+                throw new CommandFailedException("cannot bump the revision: the snapshot has no keys");
             var cursor = keys.OpenCursor();
             if (!cursor.SeekLast())
-                throw new CommandFailedException("the snapshot has no keys whose revision could be raised");
+                throw new CommandFailedException("cannot bump the revision: the snapshot has no keys");
             cursor.Key[..RevisionLength].CopyTo(revision);
         }
 

@@ -73,7 +73,7 @@ internal sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<str
         if (options.Sha256.Length > 0 && options.Sha256 != sha256)
         {
             throw new CommandFailedException(
-                $"{from} is not the snapshot that was asked for: its sha256 is {sha256}, in place of {options.Sha256}");
+                $"{from} is not the requested snapshot: its sha256 is {sha256}, expected {options.Sha256}");
         }
     }
 

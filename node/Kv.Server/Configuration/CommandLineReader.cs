@@ -66,7 +66,7 @@ internal static class CommandLineReader
     private static int Refuse(
         Settings settings, string name, string? text, IReadOnlyList<string> arguments, int next)
     {
-        string hint = FlagTable.Nearest(name) is { } nearest ? $" (is --{nearest} meant?)" : "";
+        string hint = FlagTable.Nearest(name) is { } nearest ? $" (did you mean --{nearest}?)" : "";
         settings.Faults.Add($"flag provided but not defined: -{name}{hint}");
         return text is null && next < arguments.Count && !arguments[next].StartsWith('-') ? 1 : 0;
     }

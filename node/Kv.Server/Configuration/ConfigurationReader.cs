@@ -103,7 +103,7 @@ public static class ConfigurationReader
             }
             else if (flag.State == FlagState.Former)
             {
-                string message = $"flag \"-{flag.Name}\" is of etcd 3.5";
+                string message = $"flag \"-{flag.Name}\" was renamed after etcd 3.5";
                 settings.Notices.Add(new(LogLevel.Warning, message, "use-instead", $"--{flag.Successor}"));
             }
             else if (flag.State == FlagState.Ignored)
@@ -128,8 +128,8 @@ public static class ConfigurationReader
     private static ConfigurationOutcome.Refuse Refusal(Settings settings, string program)
     {
         string head = settings.Faults.Count == 1
-            ? $"{program}: the configuration is wrong:"
-            : $"{program}: {settings.Faults.Count} things are wrong in the configuration:";
+            ? $"{program}: invalid configuration:"
+            : $"{program}: invalid configuration ({settings.Faults.Count} errors):";
         string faults = string.Concat(settings.Faults.Select(fault => $"  {fault}\n"));
         return new ConfigurationOutcome.Refuse($"{head}\n{faults}See '{program} --help'.\n");
     }

@@ -65,11 +65,12 @@ internal static class ConfigurationRules
             if (!url.CanBeBound)
                 settings.Faults.Add($"--{name}: expected IP in URL for binding ({url})");
             if (url.IsUnix && Encoding.UTF8.GetByteCount(url.Host) > SocketNameBytesMax)
-                settings.Faults.Add($"--{name}: the name of a socket has at most {SocketNameBytesMax} bytes ({url})");
+                settings.Faults.Add(
+                    $"--{name}: a Unix socket path must not be longer than {SocketNameBytesMax} bytes ({url})");
         }
 
         if (settings.Urls(name).Count == 0 && FlagTable.Find(name)!.Default.Length > 0)
-            settings.Faults.Add($"--{name} must name at least one URL");
+            settings.Faults.Add($"--{name} must contain at least one URL");
     }
 
     private static void CheckAdvertised(Settings settings, string name)
@@ -81,7 +82,7 @@ internal static class ConfigurationRules
         }
 
         if (settings.Urls(name).Count == 0)
-            settings.Faults.Add($"--{name} must name at least one URL");
+            settings.Faults.Add($"--{name} must contain at least one URL");
     }
 
     private static void CheckTiming(Settings settings)

@@ -46,12 +46,12 @@ public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
     // What is the same here, whatever they say.
     private static readonly (string Gate, string Reason)[] WithoutEffect =
     [
-        ("FastLeaseKeepAlive", "leases are always renewed on the short way"),
-        ("LeaseCheckpoint", "what is left of long leases is always told to the other members"),
-        ("LeaseCheckpointPersist", "what is left of long leases is always kept"),
-        ("SetMemberLocalAddr", "the system chooses the address to call other members from"),
-        ("StopGRPCServiceOnDefrag", "a member serves while it defragments"),
-        ("TxnModeWriteWithSharedBuffer", "there is no such buffer"),
+        ("FastLeaseKeepAlive", "lease renewals always use the fast path"),
+        ("LeaseCheckpoint", "the remaining TTL of long leases is always replicated"),
+        ("LeaseCheckpointPersist", "the remaining TTL of long leases is always persisted"),
+        ("SetMemberLocalAddr", "the operating system chooses the source address of peer connections"),
+        ("StopGRPCServiceOnDefrag", "a member keeps serving requests during defragmentation"),
+        ("TxnModeWriteWithSharedBuffer", "kv-node has no shared transaction buffer"),
     ];
 
     public bool IsOn(string name) => All.Single(gate => gate.Name == name).IsOn;

@@ -42,7 +42,7 @@ internal sealed class FileReader(string path, Settings settings)
         if (stream.Documents[0].RootNode is YamlMappingNode root)
             ReadSection(root, "");
         else if (!IsNull(stream.Documents[0].RootNode))
-            settings.Faults.Add($"{path}: expected keys and values");
+            settings.Faults.Add($"{path}: expected a YAML mapping of flag names to values");
     }
 
     private void ReadSection(YamlMappingNode section, string name)
@@ -97,7 +97,7 @@ internal sealed class FileReader(string path, Settings settings)
 
     private string Unknown(YamlNode node, string section, string key)
     {
-        string hint = FlagTable.Nearest(FlagName(section, key)) is { } nearest ? $" (is {nearest} meant?)" : "";
+        string hint = FlagTable.Nearest(FlagName(section, key)) is { } nearest ? $" (did you mean {nearest}?)" : "";
         return $"{Place(node.Start)}: unknown key \"{key}\"{hint}";
     }
 

@@ -3,7 +3,7 @@ namespace Kv.Server.Configuration;
 /// <summary>The rows of <see cref="FlagTable"/>, in the order in which they are shown.</summary>
 internal static class FlagList
 {
-    private const string Rotated = "leave that to what runs the node: it writes to stderr, or to files that can be cut";
+    private const string Rotated = "log to stderr, or rotate the log file with an external tool that truncates it";
     private const string Rotation =
         """{"maxsize":100,"maxage":0,"maxbackups":0,"localtime":false,"compress":false}""";
 
@@ -42,9 +42,9 @@ internal static class FlagList
     public static readonly Flag[] Rows =
     [
         .. Present,
-        .. Group("Names of etcd 3.5", FormerFlags()),
-        .. Group("Gone with API v2", GoneFlags()),
-        .. Group("Given up", RemovedFlags()),
+        .. Group("Renamed since etcd 3.5", FormerFlags()),
+        .. Group("Removed with API v2", GoneFlags()),
+        .. Group("Obsolete", RemovedFlags()),
     ];
 
     private static IEnumerable<Flag> Group(string name, IEnumerable<Flag> flags) =>
@@ -52,83 +52,112 @@ internal static class FlagList
 
     private static Flag[] MemberFlags() =>
     [
-        Text("name", "default", "Name of this member, unique in its cluster."),
-        Urls("listen-peer-urls", "http://localhost:2380", "Where to listen for other members."),
-        Urls("listen-client-urls", "http://localhost:2379", "Where to listen for clients, gRPC and HTTP."),
-        Urls("listen-client-http-urls", "", "Where to serve HTTP to clients; the client URLs then serve gRPC only."),
-        Urls("listen-metrics-urls", "", "Where to serve /metrics and the health checks besides."),
-        Urls("initial-advertise-peer-urls", "http://localhost:2380", "Where other members find this one."),
-        Urls("advertise-client-urls", "http://localhost:2379", "Where clients find this member; to be given if " +
-            "listen-client-urls is."),
-        Count("heartbeat-interval", "100", "Milliseconds between heartbeats of a leader."),
-        Count("election-timeout", "1000", "Milliseconds without a leader until an election; at least 5 heartbeats."),
-        Switch("initial-election-tick-advance", "true", "Whether the first election after a start comes sooner."),
-        Switch("pre-vote", "true", "Whether a candidate first asks if it could win, so that it disturbs nobody."),
-        Duration("raft-read-timeout", "5s", "How long to wait for bytes from a peer; less than 5s is 5s."),
-        Duration("raft-write-timeout", "5s", "How long to wait for a peer to take bytes; less than 5s is 5s."),
+        Text("name", "default", "Name of this member. Must be unique in the cluster."),
+        Urls("listen-peer-urls", "http://localhost:2380",
+            "Comma-separated URLs on which to accept connections from other members."),
+        Urls("listen-client-urls", "http://localhost:2379",
+            "Comma-separated URLs on which to serve clients, over gRPC and HTTP."),
+        Urls("listen-client-http-urls", "",
+            "Separate URLs for HTTP clients. If set, --listen-client-urls serves only gRPC."),
+        Urls("listen-metrics-urls", "", "Additional URLs on which to serve /metrics and the health checks."),
+        Urls("initial-advertise-peer-urls", "http://localhost:2380",
+            "Comma-separated URLs at which other members reach this member."),
+        Urls("advertise-client-urls", "http://localhost:2379",
+            "Comma-separated URLs at which clients reach this member. Required if --listen-client-urls is set."),
+        Count("heartbeat-interval", "100", "Milliseconds between the leader's heartbeats."),
+        Count("election-timeout", "1000",
+            "Milliseconds that a follower waits for the leader before it starts an election. Must be at least 5 " +
+            "times --heartbeat-interval."),
+        Switch("initial-election-tick-advance", "true", "Shorten the wait for the first election after start-up."),
+        Switch("pre-vote", "true",
+            "Start an election only if a majority would vote for this member, so that a rejoining member does not " +
+            "disrupt the leader."),
+        Duration("raft-read-timeout", "5s", "Read timeout of peer connections. Values below 5s are raised to 5s."),
+        Duration("raft-write-timeout", "5s", "Write timeout of peer connections. Values below 5s are raised to 5s."),
     ];
 
     private static Flag[] StorageFlags() =>
     [
-        Text("data-dir", "", "Directory of all data; NAME.etcd if empty."),
-        Text("wal-dir", "", "Directory of the write-ahead log, if it shall have its own."),
-        Count("snapshot-count", "10000", "Applied entries after which a snapshot is noted and the log released."),
-        Count("snapshot-catchup-entries", "5000", "Entries kept in memory after a snapshot, for slow followers."),
-        Count("max-snapshots", "5", "Snapshot files to keep; 0 keeps all."),
-        Count("max-wals", "5", "Log files to keep; 0 keeps all."),
-        Text("data-marker", "", "A file elsewhere that is made once there is data; a member that finds it and no "
-            + "data refuses to start."),
-        Number("quota-backend-bytes", "0", "Size at which writes are refused; 0 is 2 GiB, negative is none."),
-        Duration("backend-batch-interval", "0s", "Longest wait before applied changes are committed to the page " +
-            "file; 0 is 100ms."),
-        Number("backend-batch-limit", "0", "Most changes in one commit of the page file; 0 is 10000."),
-        Text("backend-bbolt-freelist-type", "map", "How free pages are kept.").OneOf("map", "array")
-            .Ignored("there is one kind here"),
-        Count("bootstrap-defrag-threshold-megabytes", "0", "Free space at which a start defragments first.")
-            .Ignored("the page file is compacted while it serves"),
-        Switch("memory-mlock", "false", "Keep the process in memory.").Ignored("not done by this server"),
-        Switch("unsafe-no-fsync", "false", "Do not wait for the disk: a crash then loses acknowledged writes."),
+        Text("data-dir", "", "Directory for this member's data. Defaults to NAME.etcd, where NAME is --name."),
+        Text("wal-dir", "", "Directory for the write-ahead log (WAL). Defaults to member/wal in the data directory."),
+        Count("snapshot-count", "10000",
+            "Number of applied entries between Raft snapshots. A snapshot allows older log entries to be discarded."),
+        Count("snapshot-catchup-entries", "5000",
+            "Number of entries kept in memory after a snapshot, so that slow followers can catch up."),
+        Count("max-snapshots", "5", "Number of Raft snapshot files to keep; 0 keeps all."),
+        Count("max-wals", "5", "Number of WAL files to keep; 0 keeps all."),
+        Text("data-marker", "",
+            "Path of a marker file outside the data directory, created once the member has data. If the marker " +
+            "exists but the data is missing, the member refuses to start. Not an etcd flag."),
+        Number("quota-backend-bytes", "0",
+            "Database size in bytes at which writes are refused. 0 means 2 GiB; a negative value disables the quota."),
+        Duration("backend-batch-interval", "0s",
+            "Maximum delay before applied changes are committed to the database file; 0 means 100ms."),
+        Number("backend-batch-limit", "0",
+            "Maximum number of changes in one commit to the database file; 0 means 10000."),
+        Text("backend-bbolt-freelist-type", "map",
+            "Data structure that tracks free pages: map or array.").OneOf("map", "array")
+            .Ignored("kv-node has only one free list type"),
+        Count("bootstrap-defrag-threshold-megabytes", "0",
+            "Defragment at start-up if that would free at least this many megabytes.")
+            .Ignored("kv-node defragments while it serves requests"),
+        Switch("memory-mlock", "false",
+            "Lock the process's memory to prevent swapping.").Ignored("kv-node does not lock memory"),
+        Switch("unsafe-no-fsync", "false", "Do not sync writes to disk. A crash can then lose acknowledged writes."),
     ];
 
     private static Flag[] RequestFlags() =>
     [
-        Count("max-txn-ops", "128", "Most operations in one transaction."),
-        Count("max-request-bytes", "1572864", "Largest request, in bytes."),
-        Count("max-concurrent-streams", "4294967295", "Most concurrent calls of one client connection."),
-        Count("max-requests-in-flight", "0", "Most calls of all clients at once; more are refused with " +
-            "ResourceExhausted. 0 is as many as half of the memory has room for at 16 KiB each, 5000 at least. " +
-            "Leases kept alive and revoked, watches, health, Status, MemberList and Compact are not counted. " +
-            "Not a flag of etcd."),
-        Count("max-bytes-in-flight", "0", "Most bytes that requests and answers under way hold, those above 4 KiB; " +
-            "a call that would hold more is refused. 0 is a quarter of the memory. Not a flag of etcd."),
-        Count("max-connection-bytes-in-flight", "0", "The same for the calls of one connection; 0 is half of that " +
-            "for all. Not a flag of etcd."),
-        Duration("grpc-keepalive-min-time", "5s", "How often, at most, a client may ping.")
-            .Ignored("pings are answered however often they come"),
-        Duration("grpc-keepalive-interval", "2h", "How often an idle client is pinged; 0 never."),
-        Duration("grpc-keepalive-timeout", "20s", "How long to wait for its answer."),
+        Count("max-txn-ops", "128", "Maximum number of operations in one transaction."),
+        Count("max-request-bytes", "1572864", "Maximum size of a request, in bytes."),
+        Count("max-concurrent-streams", "4294967295", "Maximum number of concurrent calls on one client connection."),
+        Count("max-requests-in-flight", "0",
+            "Maximum number of concurrent calls from all clients; further calls fail with ResourceExhausted. 0 means " +
+            "one call per 32 KiB of memory, but at least 5000. Lease keep-alives and revocations, watches, health " +
+            "checks, Status, MemberList and Compact are not counted. Not an etcd flag."),
+        Count("max-bytes-in-flight", "0",
+            "Maximum total size in bytes of requests and responses in flight; only those above 4 KiB are counted. A " +
+            "call that would exceed the limit is refused. 0 means a quarter of the memory. Not an etcd flag."),
+        Count("max-connection-bytes-in-flight", "0",
+            "Like --max-bytes-in-flight, but for one client connection. 0 means half of that limit. Not an etcd flag."),
+        Duration("grpc-keepalive-min-time", "5s", "Minimum time between a client's pings.")
+            .Ignored("kv-node does not limit pings"),
+        Duration("grpc-keepalive-interval", "2h", "How often to ping an idle client; 0 disables pings."),
+        Duration("grpc-keepalive-timeout", "20s",
+            "How long to wait for the reply to a ping before closing the connection."),
         Switch("socket-reuse-port", "false", "Let other processes listen on the same ports.")
-            .Ignored("not done by this server"),
-        Switch("socket-reuse-address", "false", "Listen on a port whose last connections linger.")
-            .Ignored("always so"),
-        Duration("watch-progress-notify-interval", "10m", "How often a quiet watcher that asked for it is told."),
-        Duration("warning-apply-duration", "100ms", "Log entries that take longer to apply."),
-        Duration("warning-unary-request-duration", "300ms", "Log requests that take longer."),
-        Switch("enable-grpc-gateway", "true", "Serve the JSON form of the API."),
-        List("cors", "*", "Origins that browsers may call from."),
-        List("host-whitelist", "*", "Host names that plain HTTP requests may ask for."),
+            .Ignored("kv-node does not share its ports"),
+        Switch("socket-reuse-address", "false", "Allow listening on a port that still has connections in TIME_WAIT.")
+            .Ignored("always enabled"),
+        Duration("watch-progress-notify-interval", "10m",
+            "How often to send progress notifications to idle watchers that requested them."),
+        Duration("warning-apply-duration", "100ms", "Log a warning if applying an entry takes longer than this."),
+        Duration("warning-unary-request-duration", "300ms", "Log a warning if a unary request takes longer than this."),
+        Switch("enable-grpc-gateway", "true", "Also serve the API as JSON over HTTP."),
+        List("cors", "*", "Comma-separated origins from which browsers may send requests (CORS)."),
+        List("host-whitelist", "*",
+            "Comma-separated host names allowed in the Host header of HTTP requests without TLS."),
     ];
 
     private static Flag[] ClusterFlags() =>
     [
-        Text("initial-cluster", "default=http://localhost:2380", "The members of a new cluster: NAME=URL,..."),
-        Text("initial-cluster-state", "new", "Whether to start a cluster or to join one.").OneOf("new", "existing"),
-        Text("initial-cluster-token", "etcd-cluster", "Tells clusters of the same members apart."),
-        Switch("strict-reconfig-check", "true", "Refuse membership changes that could cost the quorum."),
-        Count("max-learners", "1", "How many learners the cluster may have at a time; checked by the member that is asked to add one."),
-        Switch("force-new-cluster", "false", "Make this member a cluster of its own: the others are lost for good."),
-        Text("announced-version", ProductText.ServerVersion, "The version of etcd that this member says it is."),
-        Duration("downgrade-check-time", "5s", "How often to look whether a downgrade is finished; 0 never."),
+        Text("initial-cluster", "default=http://localhost:2380",
+            "Members of the cluster at first start, as comma-separated NAME=PEER-URL pairs."),
+        Text("initial-cluster-state", "new",
+            "Set to new to create a cluster, or to existing to join one.").OneOf("new", "existing"),
+        Text("initial-cluster-token", "etcd-cluster",
+            "Token that distinguishes a new cluster from others with the same members."),
+        Switch("strict-reconfig-check", "true",
+            "Refuse membership changes that could leave the cluster without a quorum."),
+        Count("max-learners", "1",
+            "How many learners the cluster may have at a time; checked by the member that is asked to add one."),
+        Switch("force-new-cluster", "false",
+            "Restart as a single-member cluster and remove all other members. Use this only if they are permanently " +
+            "lost."),
+        Text("announced-version", ProductText.ServerVersion,
+            "The etcd version that this member reports. Not an etcd flag."),
+        Duration("downgrade-check-time", "5s",
+            "How often to check whether a downgrade has finished; 0 disables the check."),
         Text("v2-deprecation", "write-only", "write-only-drop-data or gone: start although the data directory holds "
             + "keys of API v2, and drop them. With the other values such a start is refused.")
             .OneOf("not-yet", "write-only", "write-only-drop-data", "gone"),
@@ -136,125 +165,158 @@ internal static class FlagList
 
     private static Flag[] DiscoveryFlags() =>
     [
-        List("discovery-endpoints", "", "A cluster to meet the other members through.").Unsupported(),
-        Text("discovery-token", "", "The meeting's name.").Unsupported(),
-        Duration("discovery-dial-timeout", "2s", "How long to try to connect to it.").Unsupported(),
-        Duration("discovery-request-timeout", "5s", "How long to wait for its answers.").Unsupported(),
-        Duration("discovery-keepalive-time", "2s", "How often to ping it.").Unsupported(),
-        Duration("discovery-keepalive-timeout", "6s", "How long to wait for its pongs.").Unsupported(),
-        Switch("discovery-insecure-transport", "true", "Talk to it without TLS.").Unsupported(),
-        Switch("discovery-insecure-skip-tls-verify", "false", "Trust any certificate of it.").Unsupported(),
-        Text("discovery-cert", "", "Certificate to show it.").Unsupported(),
-        Text("discovery-key", "", "Key of that certificate.").Unsupported(),
-        Text("discovery-cacert", "", "Authorities to check it by.").Unsupported(),
-        Text("discovery-user", "", "User to log in as.").Unsupported() with { IsSecret = true },
-        Text("discovery-password", "", "Password of that user.").Unsupported() with { IsSecret = true },
-        Text("discovery-fallback", "exit", "What to do when it fails.").OneOf("exit").Unsupported(),
-        Text("discovery-srv", "", "Domain whose SRV records name the members.").Unsupported(),
-        Text("discovery-srv-name", "", "Suffix of the SRV records' names.").Unsupported(),
+        List("discovery-endpoints", "",
+            "Endpoints of the discovery service, an etcd cluster through which members find each other.").Unsupported(),
+        Text("discovery-token", "", "Name under which the members register with the discovery service.").Unsupported(),
+        Duration("discovery-dial-timeout", "2s", "Timeout for connecting to the discovery service.").Unsupported(),
+        Duration("discovery-request-timeout", "5s", "Timeout for requests to the discovery service.").Unsupported(),
+        Duration("discovery-keepalive-time", "2s", "How often to ping the discovery service.").Unsupported(),
+        Duration("discovery-keepalive-timeout", "6s", "Timeout for pings to the discovery service.").Unsupported(),
+        Switch("discovery-insecure-transport", "true", "Connect to the discovery service without TLS.").Unsupported(),
+        Switch("discovery-insecure-skip-tls-verify", "false",
+            "Do not verify the discovery service's certificate.").Unsupported(),
+        Text("discovery-cert", "", "Client certificate for the discovery service.").Unsupported(),
+        Text("discovery-key", "", "Private key for --discovery-cert.").Unsupported(),
+        Text("discovery-cacert", "", "CA bundle for verifying the discovery service.").Unsupported(),
+        Text("discovery-user", "", "User name for the discovery service.").Unsupported() with { IsSecret = true },
+        Text("discovery-password", "", "Password for --discovery-user.").Unsupported() with { IsSecret = true },
+        Text("discovery-fallback", "exit", "What to do if discovery fails.").OneOf("exit").Unsupported(),
+        Text("discovery-srv", "", "Domain whose DNS SRV records list the members.").Unsupported(),
+        Text("discovery-srv-name", "", "Suffix of the SRV record names.").Unsupported(),
     ];
 
     private static Flag[] SecurityFlags() =>
     [
-        Text("cert-file", "", "Certificate to show clients, with those of its issuers after it. PEM, as all of these " +
-            "files; they are read again when they change."),
-        Text("key-file", "", "Key of that certificate."),
-        Text("client-cert-file", "", "Certificate to show when calling as a client; else cert-file."),
-        Text("client-key-file", "", "Key of that certificate."),
-        Switch("client-cert-auth", "false", "Demand certificates of clients. Once authentication is on, their common " +
-            "names are users."),
-        Text("client-crl-file", "", "Revoked certificates of clients, PEM or DER."),
-        List("client-cert-allowed-hostname", "", "Hosts, for one of which a client's certificate must be made."),
-        List("client-cert-allowed-cn", "", "Common names that clients' certificates may have. etcd knows it in its " +
-            "file only."),
-        Text("trusted-ca-file", "", "Authorities to check clients by; who connects must then show a certificate."),
-        Switch("auto-tls", "false", "Make a certificate in DATA-DIR/fixtures/client if cert-file is not given."),
-        Text("peer-cert-file", "", "Certificate to show other members."),
-        Text("peer-key-file", "", "Key of that certificate."),
-        Text("peer-client-cert-file", "", "Certificate to show when calling another member; else peer-cert-file."),
-        Text("peer-client-key-file", "", "Key of that certificate."),
-        Switch("peer-client-cert-auth", "false", "Demand certificates of other members."),
-        Text("peer-trusted-ca-file", "", "Authorities to check other members by."),
-        Switch("peer-auto-tls", "false", "Make a certificate in DATA-DIR/fixtures/peer if peer-cert-file is not " +
-            "given."),
-        Count("self-signed-cert-validity", "1", "Years for which a certificate made here is valid."),
-        Text("peer-crl-file", "", "Revoked certificates of other members, PEM or DER."),
-        List("peer-cert-allowed-cn", "", "Common names that other members' certificates may have."),
-        List("peer-cert-allowed-hostname", "", "Hosts, for one of which a member's certificate must be made."),
-        List("cipher-suites", "", "Cipher suites of TLS 1.2 that may be used; the system's choice if empty."),
-        Switch("peer-skip-client-san-verification", "false", "Do not compare a member's address with its certificate."),
-        Switch("experimental-peer-skip-client-san-verification", "false", "What etcd 3.5 calls " +
-            "peer-skip-client-san-verification."),
-        Text("tls-min-version", "TLS1.2", "Oldest version of TLS to speak.").OneOf("", "TLS1.2", "TLS1.3"),
-        Text("tls-max-version", "", "Newest version of TLS to speak.").OneOf("", "TLS1.2", "TLS1.3"),
+        Text("cert-file", "",
+            "Server certificate for client connections, followed by any intermediate certificates. All certificate " +
+            "and key files are in PEM format and are reloaded when they change."),
+        Text("key-file", "", "Private key for --cert-file."),
+        Text("client-cert-file", "",
+            "Certificate that this member presents when it acts as a client. Defaults to --cert-file."),
+        Text("client-key-file", "", "Private key for --client-cert-file."),
+        Switch("client-cert-auth", "false",
+            "Require clients to present a certificate. If authentication is enabled, the certificate's common name " +
+            "is the user name."),
+        Text("client-crl-file", "", "Revocation list for client certificates, in PEM or DER format."),
+        List("client-cert-allowed-hostname", "",
+            "Accept only client certificates that are valid for one of these comma-separated host names."),
+        List("client-cert-allowed-cn", "",
+            "Accept only client certificates with one of these comma-separated common names. etcd has this setting " +
+            "only in its configuration file."),
+        Text("trusted-ca-file", "",
+            "CA bundle for verifying client certificates. If set, every client must present a certificate."),
+        Switch("auto-tls", "false",
+            "If --cert-file is not set, generate a self-signed certificate in DATA-DIR/fixtures/client."),
+        Text("peer-cert-file", "", "Certificate that this member presents to other members."),
+        Text("peer-key-file", "", "Private key for --peer-cert-file."),
+        Text("peer-client-cert-file", "",
+            "Certificate for outgoing connections to other members. Defaults to --peer-cert-file."),
+        Text("peer-client-key-file", "", "Private key for --peer-client-cert-file."),
+        Switch("peer-client-cert-auth", "false", "Require other members to present a certificate."),
+        Text("peer-trusted-ca-file", "", "CA bundle for verifying the certificates of other members."),
+        Switch("peer-auto-tls", "false",
+            "If --peer-cert-file is not set, generate a self-signed certificate in DATA-DIR/fixtures/peer."),
+        Count("self-signed-cert-validity", "1", "Lifetime of generated self-signed certificates, in years."),
+        Text("peer-crl-file", "", "Revocation list for peer certificates, in PEM or DER format."),
+        List("peer-cert-allowed-cn", "",
+            "Accept only peer certificates with one of these comma-separated common names."),
+        List("peer-cert-allowed-hostname", "",
+            "Accept only peer certificates that are valid for one of these comma-separated host names."),
+        List("cipher-suites", "",
+            "Comma-separated TLS 1.2 cipher suites to allow. If empty, the system's defaults apply."),
+        Switch("peer-skip-client-san-verification", "false",
+            "Do not check that a connecting member's address matches its certificate."),
+        Switch("experimental-peer-skip-client-san-verification", "false",
+            "The etcd 3.5 name of --peer-skip-client-san-verification."),
+        Text("tls-min-version", "TLS1.2",
+            "Lowest TLS version to allow: TLS1.2 or TLS1.3.").OneOf("", "TLS1.2", "TLS1.3"),
+        Text("tls-max-version", "", "Highest TLS version to allow: TLS1.2 or TLS1.3.").OneOf("", "TLS1.2", "TLS1.3"),
     ];
 
     private static Flag[] AuthFlags() =>
     [
-        Text("auth-token", "simple", "Kind of token that users are given: simple, or " +
-            "jwt,sign-method=METHOD,pub-key=FILE,priv-key=FILE,ttl=TIME."),
-        Count("bcrypt-cost", "10", "Work to hash a password, 4 to 31; anything else is 10."),
-        Count("auth-token-ttl", "300", "Seconds for which an unused simple token lives; 0 is 300."),
+        Text("auth-token", "simple",
+            "Type of authentication token: simple, or jwt,sign-method=METHOD,pub-key=FILE,priv-key=FILE,ttl=TIME."),
+        Count("bcrypt-cost", "10", "Cost of bcrypt password hashes, from 4 to 31. Other values fall back to 10."),
+        Count("auth-token-ttl", "300", "Seconds until an unused simple token expires; 0 means 300."),
     ];
 
     private static Flag[] CompactionFlags() =>
     [
-        Text("auto-compaction-mode", "periodic", "What retention means: time or revisions.")
+        Text("auto-compaction-mode", "periodic",
+            "Whether --auto-compaction-retention is a duration (periodic) or a number of revisions (revision).")
             .OneOf("periodic", "revision"),
-        Text("auto-compaction-retention", "0", "History to keep: a time (a bare number is hours) or a number of " +
-            "revisions; 0 keeps all."),
-        Number("compaction-batch-limit", "1000", "Revisions that one step of a compaction looks at; 0 is 1000."),
-        Duration("compaction-sleep-interval", "10ms", "Rest between such steps.")
-            .Ignored("steps are short and give way to all other work"),
-        Duration("corrupt-check-time", "0s", "How often the leader compares all keys of all members; 0 never."),
-        Duration("compact-hash-check-time", "1m", "How often the leader compares the hashes of compactions."),
-        Text("feature-gates", "", "Features to turn on or off: A=true,B=false."),
-        Switch("experimental-initial-corrupt-check", "true", "Whether a member that starts compares itself with the "
-            + "others first; in etcd 3.5, today the gate InitialCorruptCheck."),
-        Switch("experimental-compact-hash-check-enabled", "true", "Whether hashes of compactions are compared; in "
-            + "etcd 3.5, today the gate CompactHashCheck."),
-        Switch("experimental-enable-lease-checkpoint", "false", "The gate LeaseCheckpoint in etcd 3.5."),
-        Switch("experimental-enable-lease-checkpoint-persist", "false", "The gate LeaseCheckpointPersist in etcd 3.5."),
-        Switch("experimental-set-member-localaddr", "false", "The gate SetMemberLocalAddr in etcd 3.6."),
-        Switch("experimental-stop-grpc-service-on-defrag", "false", "The gate StopGRPCServiceOnDefrag in etcd 3.5."),
-        Switch("experimental-txn-mode-write-with-shared-buffer", "true", "The gate TxnModeWriteWithSharedBuffer in "
-            + "etcd 3.5."),
-        Duration("experimental-corrupt-check-time", "0s", "--corrupt-check-time in etcd 3.5."),
-        Duration("experimental-compact-hash-check-time", "1m", "--compact-hash-check-time in etcd 3.5."),
+        Text("auto-compaction-retention", "0",
+            "How much history to keep: a duration in periodic mode (a plain number means hours), or a number of " +
+            "revisions in revision mode. 0 disables automatic compaction."),
+        Number("compaction-batch-limit", "1000",
+            "Number of revisions processed in one compaction batch; 0 means 1000."),
+        Duration("compaction-sleep-interval", "10ms", "Pause between compaction batches.")
+            .Ignored("batches are short and yield to all other work"),
+        Duration("corrupt-check-time", "0s",
+            "How often the leader checks for corruption by comparing each member's hash of all keys; 0 disables the " +
+            "check."),
+        Duration("compact-hash-check-time", "1m",
+            "How often the leader compares the hashes that members computed during compaction."),
+        Text("feature-gates", "", "Feature gates to enable or disable, in the form A=true,B=false."),
+        Switch("experimental-initial-corrupt-check", "true",
+            "At start-up, compare this member's data with the other members'. The etcd 3.5 flag for the feature gate " +
+            "InitialCorruptCheck."),
+        Switch("experimental-compact-hash-check-enabled", "true",
+            "Compare the hashes that members computed during compaction. The etcd 3.5 flag for the feature gate " +
+            "CompactHashCheck."),
+        Switch("experimental-enable-lease-checkpoint", "false",
+            "The etcd 3.5 flag for the feature gate LeaseCheckpoint."),
+        Switch("experimental-enable-lease-checkpoint-persist", "false",
+            "The etcd 3.5 flag for the feature gate LeaseCheckpointPersist."),
+        Switch("experimental-set-member-localaddr", "false",
+            "The etcd 3.6 flag for the feature gate SetMemberLocalAddr."),
+        Switch("experimental-stop-grpc-service-on-defrag", "false",
+            "The etcd 3.5 flag for the feature gate StopGRPCServiceOnDefrag."),
+        Switch("experimental-txn-mode-write-with-shared-buffer", "true",
+            "The etcd 3.5 flag for the feature gate TxnModeWriteWithSharedBuffer."),
+        Duration("experimental-corrupt-check-time", "0s", "The etcd 3.5 name of --corrupt-check-time."),
+        Duration("experimental-compact-hash-check-time", "1m", "The etcd 3.5 name of --compact-hash-check-time."),
     ];
 
     private static Flag[] LogFlags() =>
     [
-        Text("logger", "zap", "The one kind of logger there is.").OneOf("zap").Ignored("there is one kind"),
-        List("log-outputs", "default", "Where to write: default, stderr, stdout, or paths of files."),
-        Text("log-level", "info", "What to leave out.").OneOf("debug", "info", "warn", "error", "panic", "fatal"),
-        Text("log-format", "json", "How lines look.").OneOf("json", "console"),
-        Switch("enable-log-rotation", "false", "Begin a new log file when one is full.").Unsupported(Rotated),
-        Text("log-rotation-config-json", Rotation, "When a log file is full.").Unsupported(Rotated),
+        Text("logger", "zap", "Logger to use; must be zap.").OneOf("zap").Ignored("kv-node has only one logger"),
+        List("log-outputs", "default", "Comma-separated log destinations: default, stderr, stdout or file paths."),
+        Text("log-level", "info",
+            "Lowest level to log: debug, info, warn, error, panic or " +
+            "fatal.").OneOf("debug", "info", "warn", "error", "panic", "fatal"),
+        Text("log-format", "json", "Format of log lines: json or console.").OneOf("json", "console"),
+        Switch("enable-log-rotation", "false", "Rotate log files.").Unsupported(Rotated),
+        Text("log-rotation-config-json", Rotation, "Log rotation settings, as JSON.").Unsupported(Rotated),
     ];
 
     private static Flag[] MetricFlags() =>
     [
-        Text("metrics", "basic", "Whether to time every call too.").OneOf("basic", "extensive"),
-        Switch("enable-pprof", "false", "Serve profiles of a Go program.").Ignored("this is not one"),
-        Switch("enable-distributed-tracing", "false", "Export traces by OTLP."),
-        Text("distributed-tracing-address", "localhost:4317", "Collector, host:port, gRPC."),
-        Text("distributed-tracing-service-name", "etcd", "As which service."),
-        Text("distributed-tracing-instance-id", "", "As which instance; the member's name if empty."),
-        Number("distributed-tracing-sampling-rate", "0", "How many of a million traces that begin here are " +
-            "exported; those that clients began are as they decided."),
+        Text("metrics", "basic",
+            "Which metrics to export: basic, or extensive to add histograms of gRPC call " +
+            "durations.").OneOf("basic", "extensive"),
+        Switch("enable-pprof", "false", "Serve Go profiling data.").Ignored("kv-node is not a Go program"),
+        Switch("enable-distributed-tracing", "false", "Export traces over OTLP."),
+        Text("distributed-tracing-address", "localhost:4317", "Address (host:port) of the OTLP gRPC collector."),
+        Text("distributed-tracing-service-name", "etcd", "Service name in exported traces."),
+        Text("distributed-tracing-instance-id", "", "Instance ID in exported traces. Defaults to the member's name."),
+        Number("distributed-tracing-sampling-rate", "0",
+            "Number of traces to sample per million started by this member. Traces started by a client follow the " +
+            "client's sampling decision."),
     ];
 
     private static Flag[] StartFlags() =>
     [
-        Text("config-file", "", "YAML file with all settings; other flags and the environment then count for nothing."),
+        Text("config-file", "",
+            "YAML file to read all settings from. If set, other flags and ETCD_* variables are ignored."),
         Switch("version", "false", "Print the version and exit."),
     ];
 
     private static IEnumerable<Flag> FormerFlags() =>
         from name in FormerlyExperimental
         let now = Present.Single(flag => flag.Name == name)
-        select new Flag("", $"experimental-{name}", now.Kind, now.Default, $"--{name} in etcd 3.5.")
+        select new Flag("", $"experimental-{name}", now.Kind, now.Default, $"The etcd 3.5 name of --{name}.")
         {
             State = FlagState.Former,
             Successor = name,
@@ -263,19 +325,19 @@ internal static class FlagList
     private static IEnumerable<Flag> GoneFlags() =>
     [
         Switch("enable-v2", "false", "Serve API v2.").Gone(),
-        Text("experimental-enable-v2v3", "", "Serve it out of keys of API v3.").Gone(),
-        Text("discovery", "", "Where a cluster meets by API v2.").Gone(),
-        Text("discovery-proxy", "", "A proxy on the way there.").Gone(),
-        Text("proxy", "off", "Pass requests of API v2 on.").OneOf("off", "readonly", "on").Gone(),
-        Count("proxy-failure-wait", "5000", "As it says.").Gone(),
-        Count("proxy-refresh-interval", "30000", "As it says.").Gone(),
-        Count("proxy-dial-timeout", "1000", "As it says.").Gone(),
-        Count("proxy-write-timeout", "5000", "As it says.").Gone(),
-        Count("proxy-read-timeout", "0", "As it says.").Gone(),
+        Text("experimental-enable-v2v3", "", "Emulate API v2 on top of the v3 store.").Gone(),
+        Text("discovery", "", "URL of a v2 discovery service.").Gone(),
+        Text("discovery-proxy", "", "HTTP proxy for the v2 discovery service.").Gone(),
+        Text("proxy", "off", "Run as a proxy for API v2.").OneOf("off", "readonly", "on").Gone(),
+        Count("proxy-failure-wait", "5000", "Milliseconds for which the v2 proxy avoids a failed endpoint.").Gone(),
+        Count("proxy-refresh-interval", "30000", "Milliseconds between the v2 proxy's endpoint refreshes.").Gone(),
+        Count("proxy-dial-timeout", "1000", "Connect timeout of the v2 proxy, in milliseconds.").Gone(),
+        Count("proxy-write-timeout", "5000", "Write timeout of the v2 proxy, in milliseconds.").Gone(),
+        Count("proxy-read-timeout", "0", "Read timeout of the v2 proxy, in milliseconds.").Gone(),
     ];
 
     private static IEnumerable<Flag> RemovedFlags() =>
-        RemovedNames.Select(name => Switch(name, "false", "Nothing.") with { State = FlagState.Removed });
+        RemovedNames.Select(name => Switch(name, "false", "Obsolete.") with { State = FlagState.Removed });
 
     private static Flag Text(string name, string value, string description) =>
         new("", name, FlagKind.Text, value, description);
@@ -301,11 +363,11 @@ internal static class FlagList
     private static Flag Ignored(this Flag flag, string reason) =>
         flag with { State = FlagState.Ignored, Reason = reason };
 
-    private static Flag Unsupported(this Flag flag, string reason = "name the members by --initial-cluster instead") =>
+    private static Flag Unsupported(this Flag flag, string reason = "list the members in --initial-cluster instead") =>
         flag with { State = FlagState.Unsupported, Reason = reason };
 
     private static Flag Gone(this Flag flag) =>
-        flag with { State = FlagState.Gone, Reason = "etcd 3.6 has no API v2 any more, nor has this server" };
+        flag with { State = FlagState.Gone, Reason = "kv-node, like etcd 3.6, does not serve API v2" };
 
     private static Flag OneOf(this Flag flag, params string[] choices) => flag with { Choices = choices };
 }

@@ -55,14 +55,14 @@ public static class FlagTable
         return text.ToString();
     }
 
-    /// <summary>The table of node/FLAGS.md.</summary>
+    /// <summary>The table of docs/flags.md.</summary>
     public static string ToMarkdown()
     {
         var text = new StringBuilder();
         foreach (var group in All.GroupBy(flag => flag.Group))
         {
-            text.Append("### ").Append(group.Key).Append("\n\n");
-            text.Append("| flag | default | what it does | |\n|---|---|---|---|\n");
+            text.Append("## ").Append(group.Key).Append("\n\n");
+            text.Append("| Flag | Default | Description | Status |\n|---|---|---|---|\n");
             foreach (Flag flag in group)
             {
                 string value = flag.Default.Length == 0 ? "" : $"`{flag.Default.Replace("|", "\\|")}`";
@@ -84,9 +84,9 @@ public static class FlagTable
         FlagState.Implemented => "",
         FlagState.Ignored => $"no effect: {flag.Reason}",
         FlagState.Unsupported => "not supported yet",
-        FlagState.Former => "former name",
-        FlagState.Gone => $"gone: {flag.Reason}",
-        _ => "given up by etcd, ignored",
+        FlagState.Former => "renamed",
+        FlagState.Gone => $"removed: {flag.Reason}",
+        _ => "ignored, as in etcd",
     };
 
     /// <summary>Levenshtein's distance, one row of his matrix at a time.</summary>

@@ -32,7 +32,7 @@ public sealed record NodeUrl(string Scheme, string Host, int Port)
         string rest = schemeEnd < 0 ? "" : text[(schemeEnd + 3)..];
         fault = scheme switch
         {
-            "unix" or "unixs" => rest.Length == 0 ? $"URL names no socket: {text}" : null,
+            "unix" or "unixs" => rest.Length == 0 ? $"URL has no socket path: {text}" : null,
             "http" or "https" => FaultInHost(text, rest),
             _ => $"URL scheme must be http, https, unix, or unixs: {text}",
         };
@@ -48,7 +48,7 @@ public sealed record NodeUrl(string Scheme, string Host, int Port)
         int pathStart = rest.IndexOfAny(['/', '?', '#']);
         string authority = pathStart < 0 ? rest : rest[..pathStart];
         if (authority.Contains('@'))
-            return $"URL must not contain a user: {text}";
+            return $"URL must not contain a user name: {text}";
         int colon = authority.LastIndexOf(':');
         bool isBracketed = authority.StartsWith('[') && colon > 0 && authority[colon - 1] == ']';
         if (colon < 0 || (!isBracketed && authority.IndexOf(':') != colon))

@@ -115,7 +115,7 @@ internal static class TlsRules
         }
 
         if (files.DemandsCertificates && files.TrustedAuthorities.Length == 0)
-            faults.Add($"--{side}client-cert-auth needs --{side}trusted-ca-file: nobody is trusted without it");
+            faults.Add($"--{side}client-cert-auth requires --{side}trusted-ca-file to verify certificates");
         if (files.AllowedNames.Count > 0 && files.AllowedHosts.Count > 0)
         {
             faults.Add(
@@ -128,8 +128,8 @@ internal static class TlsRules
         if (files.ChecksClients)
         {
             faults.Add(
-                $"--{side}auto-tls is for those who trust everybody: with --{side}client-cert-auth or " +
-                $"--{side}trusted-ca-file, --{side}cert-file and --{side}key-file are needed");
+                $"--{side}auto-tls cannot be used with --{side}client-cert-auth or --{side}trusted-ca-file; set " +
+                $"--{side}cert-file and --{side}key-file instead");
         }
 
         if (selfSignedYears == 0)

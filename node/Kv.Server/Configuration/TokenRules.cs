@@ -36,7 +36,11 @@ internal static class TokenRules
         if (unknown.Count > 0)
             notices.Add(new(LogLevel.Warning, "unknown JWT options", "keys", string.Join(',', unknown)));
         if (!jwt.Key.CanSign)
-            notices.Add(new(LogLevel.Information, "tokens can be checked here, and not made: there is no private key"));
+        {
+            notices.Add(new(LogLevel.Information,
+                "this member can verify JWT tokens but cannot issue them: --auth-token has no priv-key"));
+        }
+
         return jwt;
     }
 }

@@ -40,7 +40,7 @@ internal sealed class PeerHashes(
         try
         {
             if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? url))
-                return reply with { Error = "no URL" };
+                return reply with { Error = "the peer has no URL" };
             PeerAnswer<PeerHash> answer = await peers.GetHashAsync(url, clusterId, revision, limit.Token);
             return answer.IsRefused ? reply with { Error = answer.Error } : reply with { Hash = answer.Value };
         }
@@ -50,7 +50,7 @@ internal sealed class PeerHashes(
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            return reply with { Error = $"no answer within {patience}" };
+            return reply with { Error = $"no response within {patience}" };
         }
     }
 }

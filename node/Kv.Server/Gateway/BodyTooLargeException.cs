@@ -7,7 +7,7 @@ namespace Kv.Server.Gateway;
 internal sealed class BodyTooLargeException(string reason) : Exception(reason)
 {
     public static BodyTooLargeException Beyond(int bytesMax) =>
-        new($"the JSON of a request is longer than {bytesMax} bytes");
+        new($"the JSON request body is larger than {bytesMax} bytes");
 
     /// <summary>In the words in which calls are refused that are too many.</summary>
     public static BodyTooLargeException Now() => new(KvErrorTable.Text(KvError.Overloaded));

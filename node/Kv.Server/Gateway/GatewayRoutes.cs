@@ -99,7 +99,7 @@ internal static class GatewayRoutes
             (false, false) => MethodType.Unary,
             (false, true) => MethodType.ServerStreaming,
             (true, true) => MethodType.DuplexStreaming,
-            _ => throw new NotSupportedException($"{name} takes many messages and answers with one."),
+            _ => throw new NotSupportedException($"The gateway does not support the client-streaming method {name}."),
         };
         return new GatewayRoute(
             method.InputType,

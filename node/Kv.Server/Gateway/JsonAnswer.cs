@@ -125,7 +125,7 @@ internal static class JsonAnswer
                 WriteEnum(writer, reader.Int32(), field.EnumType);
                 break;
             default:
-                throw new NotSupportedException($"{field.FullName} is of a type that no answer has.");
+                throw new NotSupportedException($"The response field {field.FullName} has an unsupported type.");
         }
     }
 

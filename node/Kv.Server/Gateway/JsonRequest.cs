@@ -126,7 +126,7 @@ internal static class JsonRequest
             FieldType.Int64 => TryNumber(ref reader, long.MinValue, long.MaxValue, wire),
             FieldType.UInt32 => TryNumber(ref reader, 0, uint.MaxValue, wire),
             FieldType.UInt64 => TryNumber(ref reader, 0, ulong.MaxValue, wire),
-            _ => throw new NotSupportedException($"{field.FullName} is of a type that no request has."),
+            _ => throw new NotSupportedException($"The request field {field.FullName} has an unsupported type."),
         };
         if (!isGood)
         {

@@ -48,6 +48,7 @@ internal sealed class ClientSite(
         X509Certificate2? certificate = call.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
         return certificate is null || CertificateNames.CommonName(certificate).Length == 0
             ? null
-            : PlainAnswer.Refuse(400, "The common name of a certificate does not say who calls here: send a token.");
+            : PlainAnswer.Refuse(400,
+                "The JSON gateway cannot authenticate by a certificate's common name. Send an auth token.");
     }
 }

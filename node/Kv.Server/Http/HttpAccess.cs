@@ -17,7 +17,7 @@ internal sealed class HttpAccess(HttpSettings settings)
         request.IsSecured || IsAllowed(settings.Hosts, HostOf(request))
             ? null
             : PlainAnswer.Refuse(
-                421, $"The host '{HostOf(request)}' is not allowed here: --host-whitelist says which are.");
+                421, $"The host '{HostOf(request)}' is not allowed. To allow it, add it to --host-whitelist.");
 
     /// <summary>What goes with every other answer; nothing for pages that may not call.</summary>
     public IReadOnlyList<(string Name, string Value)> OriginHeaders(PlainRequest request)

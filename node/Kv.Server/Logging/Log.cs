@@ -24,7 +24,7 @@ internal static partial class Log
     [LoggerMessage(LogLevel.Information, "starting local member")]
     public static partial void StartingMember(ILogger log, string localMemberId, string clusterId);
 
-    [LoggerMessage(LogLevel.Warning, "forced restart as a cluster of its own: the other members are removed")]
+    [LoggerMessage(LogLevel.Warning, "forced a new single-member cluster; all other members are removed")]
     public static partial void ForcedAlone(ILogger log, string localMemberId, string clusterId, ulong commitIndex);
 
     [LoggerMessage(LogLevel.Critical,
@@ -120,7 +120,7 @@ internal static partial class Log
         IEnumerable<NodeUrl> advertisePeerUrls,
         IEnumerable<NodeUrl> advertiseClientUrls);
 
-    [LoggerMessage(LogLevel.Critical, "stopping: the node cannot go on")]
+    [LoggerMessage(LogLevel.Critical, "stopping after a fatal error")]
     public static partial void Failed(ILogger log, Exception fault);
 
     [LoggerMessage(LogLevel.Critical, "failed to start etcd")]
@@ -207,35 +207,35 @@ internal static partial class Log
         ILogger log, NodeId to, TimeSpan heartbeatInterval, TimeSpan expectedDuration, TimeSpan exceededDuration);
 
     [LoggerMessage(LogLevel.Error,
-        "a follower claims an entry that this leader does not have, and is sent nothing more while this member leads; "
-        + "if the data directory of either was replaced by an older copy, remove that member, and add it again without "
-        + "data")]
+        "a follower acknowledged an entry that this leader does not have, so this leader stopped replicating to it; if "
+        + "either member's data directory was replaced by an older copy, remove that member and add it again with an "
+        + "empty data directory")]
     public static partial void FoundFollowerAhead(
         ILogger log, NodeId remotePeerId, ulong claimedIndex, ulong localMemberLastIndex);
 
     [LoggerMessage(LogLevel.Error,
-        "the leader knows this member to hold an entry that its log lacks; if its data directory was emptied or "
-        + "replaced by an older copy, remove this member, and add it again without data")]
+        "this member's log is missing an entry that it acknowledged to the leader; if its data directory was emptied "
+        + "or replaced by an older copy, remove this member and add it again with an empty data directory")]
     public static partial void FoundEntryMissing(
         ILogger log, NodeId remotePeerId, ulong claimedIndex, ulong localMemberLastIndex);
 
     [LoggerMessage(LogLevel.Error,
-        "the leader has another entry where one is committed here, and it is not taken; if the data directories of "
-        + "most members were replaced by older copies, this one has the newer data: save a snapshot of it before it is "
-        + "removed")]
+        "rejected an entry from the leader that conflicts with an entry committed on this member; if most members' "
+        + "data directories were replaced by older copies, this member has the newer data: save a snapshot from it "
+        + "before you remove it")]
     public static partial void FoundOtherCommitted(
         ILogger log, NodeId remotePeerId, ulong committedIndex, ulong localMemberLastIndex);
 
     [LoggerMessage(LogLevel.Warning, "failed to revoke lease")]
     public static partial void FailedToRevokeLease(ILogger log, string leaseId, string error);
 
-    [LoggerMessage(LogLevel.Error, "a method threw what it should not have")]
+    [LoggerMessage(LogLevel.Error, "unexpected exception while handling a request")]
     public static partial void MethodFaulted(ILogger log, string method, Exception fault);
 
     [LoggerMessage(LogLevel.Information, "exporting telemetry")]
     public static partial void ExportingTelemetry(ILogger log, string traces, string metrics);
 
-    [LoggerMessage(LogLevel.Warning, "telemetry was lost: the collector does not take it, or not fast enough")]
+    [LoggerMessage(LogLevel.Warning, "dropped telemetry: the collector is unreachable, too slow or rejecting it")]
     public static partial void LostTelemetry(ILogger log, string what, long count);
 
     [LoggerMessage(LogLevel.Warning, "Health request error")]

@@ -23,14 +23,15 @@ public static class GrpcMetrics
     /// <param name="methods">Those of all servers, asked at each reading.</param>
     public static void AddTo(MetricRegistry registry, Func<IReadOnlyList<GrpcMethod>> methods)
     {
-        Add("grpc_server_started_total", "Calls begun.", counts => counts.Started);
-        Add("grpc_server_msg_received_total", "Messages received.", counts => counts.Received);
-        Add("grpc_server_msg_sent_total", "Messages sent.", counts => counts.Sent);
+        Add("grpc_server_started_total", "gRPC calls started.", counts => counts.Started);
+        Add("grpc_server_msg_received_total", "gRPC messages received.", counts => counts.Received);
+        Add("grpc_server_msg_sent_total", "gRPC messages sent.", counts => counts.Sent);
         registry.Add(new ReadFamily(
-            "grpc_server_handled_total", MetricKind.Counter, "Calls ended, by status.", () => Handled(methods())));
-        registry.Counter("etcd_network_client_grpc_received_bytes_total", "Bytes of clients' messages.")
+            "grpc_server_handled_total", MetricKind.Counter,
+            "gRPC calls completed, by status code.", () => Handled(methods())));
+        registry.Counter("etcd_network_client_grpc_received_bytes_total", "Bytes received from gRPC clients.")
             .ReadFrom(() => methods().Sum(method => method.Counts.ReceivedBytes));
-        registry.Counter("etcd_network_client_grpc_sent_bytes_total", "Bytes of messages to clients.")
+        registry.Counter("etcd_network_client_grpc_sent_bytes_total", "Bytes sent to gRPC clients.")
             .ReadFrom(() => methods().Sum(method => method.Counts.SentBytes));
 
         void Add(string name, string help, Func<CallCounts, long> read) =>

@@ -7,7 +7,7 @@ namespace Kv.Server.Metrics;
 public sealed class HandlingTimes(MetricRegistry registry)
 {
     private readonly HistogramFamily _family = registry.HistogramFamily(
-        "grpc_server_handling_seconds", Buckets.Handling, "How long calls took.", GrpcMetrics.MethodLabels);
+        "grpc_server_handling_seconds", Buckets.Handling, "Duration of gRPC calls.", GrpcMetrics.MethodLabels);
 
     private readonly ConcurrentDictionary<GrpcMethod, Histogram> _byMethod = new();
 

@@ -4,20 +4,20 @@ namespace Kv.Server.Metrics;
 public sealed class HealthMetrics(MetricRegistry registry)
 {
     private readonly ScalarFamily<Gauge> _check = registry.GaugeFamily(
-        "etcd_server_healthcheck", "The last outcome of each check: 1 is good.", "type", "name");
+        "etcd_server_healthcheck", "Last result of each health check: 1 if it passed, otherwise 0.", "type", "name");
 
     private readonly ScalarFamily<Counter> _checks = registry.CounterFamily(
-        "etcd_server_healthchecks_total", "Checks made, by outcome.", "type", "name", "status");
+        "etcd_server_healthchecks_total", "Health checks run, by result.", "type", "name", "status");
 
     private readonly ScalarFamily<Counter> _scrapes = registry.CounterFamily(
-        "promhttp_metric_handler_requests_total", "Answers of /metrics, by status.", "code");
+        "promhttp_metric_handler_requests_total", "Requests to /metrics, by HTTP status.", "code");
 
-    public Counter Healthy { get; } = registry.Counter("etcd_server_health_success", "/health said that all is well.");
+    public Counter Healthy { get; } = registry.Counter("etcd_server_health_success", "Successful /health checks.");
 
-    public Counter Unhealthy { get; } = registry.Counter("etcd_server_health_failures", "/health said that it is not.");
+    public Counter Unhealthy { get; } = registry.Counter("etcd_server_health_failures", "Failed /health checks.");
 
     public Gauge ScrapesInFlight { get; } = registry.Gauge(
-        "promhttp_metric_handler_requests_in_flight", "Answers of /metrics under way.");
+        "promhttp_metric_handler_requests_in_flight", "Requests to /metrics in progress.");
 
     public void CountScrape(int status) =>
         _scrapes.With(status.ToString(System.Globalization.CultureInfo.InvariantCulture)).Increment();

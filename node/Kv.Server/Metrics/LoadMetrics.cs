@@ -18,14 +18,17 @@ public sealed class LoadMetrics
 
     public LoadMetrics(MetricRegistry registry)
     {
-        _calls = registry.Gauge("kv_node_requests_in_flight", "Calls under way that are counted.");
-        _callsMax = registry.Gauge("kv_node_requests_in_flight_max", "How many there may be.");
-        _bytes = registry.Gauge("kv_node_bytes_in_flight", "Bytes that calls under way hold.");
-        _bytesMax = registry.Gauge("kv_node_bytes_in_flight_max", "How many they may hold.");
-        _waiting = registry.Gauge("kv_node_writes_waiting", "Requests that wait for the log.");
-        _waitingMax = registry.Gauge("kv_node_writes_waiting_max", "How many may wait, at the rate they come through.");
+        _calls = registry.Gauge(
+            "kv_node_requests_in_flight", "Calls in progress that count toward --max-requests-in-flight.");
+        _callsMax = registry.Gauge("kv_node_requests_in_flight_max", "Limit on calls in progress.");
+        _bytes = registry.Gauge("kv_node_bytes_in_flight", "Bytes held by calls in progress.");
+        _bytesMax = registry.Gauge("kv_node_bytes_in_flight_max", "Limit on bytes held by calls in progress.");
+        _waiting = registry.Gauge("kv_node_writes_waiting", "Write requests waiting for the Raft log.");
+        _waitingMax = registry.Gauge(
+            "kv_node_writes_waiting_max", "Limit on waiting write requests, derived from current throughput.");
         registry.Add(new ReadFamily(
-            "kv_node_requests_refused_total", MetricKind.Counter, "Calls refused for load, by reason.", Refused));
+            "kv_node_requests_refused_total", MetricKind.Counter,
+            "Calls refused because of overload, by reason.", Refused));
     }
 
     /// <summary>From where all of it is known; to be called once.</summary>

@@ -50,6 +50,6 @@ public sealed class MeterBridge : IDisposable
             Values.Add(new Measurement<double>(value, labels.ToTags()));
 
         public void Visit(MetricFamily family, MetricLabels labels, Histogram histogram) =>
-            throw new UnreachableException($"{family.Name} is not read but listened to.");
+            throw new UnreachableException($"The histogram {family.Name} cannot be polled.");
     }
 }

@@ -8,36 +8,36 @@ public sealed class MvccMetrics(MetricRegistry registry)
 
     public Counter Deletes { get; } = registry.Counter("etcd_mvcc_delete_total", "Deletes applied.");
 
-    public Counter Ranges { get; } = registry.Counter("etcd_mvcc_range_total", "Ranges read.");
+    public Counter Ranges { get; } = registry.Counter("etcd_mvcc_range_total", "Range reads served.");
 
     public Counter Transactions { get; } = registry.Counter(
-        "etcd_mvcc_txn_total", "Transactions of several operations applied.");
+        "etcd_mvcc_txn_total", "Multi-operation transactions applied.");
 
-    public Gauge Keys { get; } = registry.Gauge("etcd_debugging_mvcc_keys_total", "Keys there are.");
+    public Gauge Keys { get; } = registry.Gauge("etcd_debugging_mvcc_keys_total", "Number of keys.");
 
     public Gauge PutBytes { get; } = registry.Gauge(
-        "etcd_debugging_mvcc_total_put_size_in_bytes", "Bytes of keys and values put.");
+        "etcd_debugging_mvcc_total_put_size_in_bytes", "Bytes of keys and values written by puts.");
 
     public Gauge CurrentRevision { get; } = registry.Gauge(
         "etcd_debugging_mvcc_current_revision", "The revision of the last change.");
 
     public Gauge CompactRevision { get; } = registry.Gauge(
-        "etcd_debugging_mvcc_compact_revision", "The revision up to which history was given up.");
+        "etcd_debugging_mvcc_compact_revision", "Revision up to which history has been compacted.");
 
     public Gauge DatabaseBytes { get; } = registry.Gauge(
-        "etcd_mvcc_db_total_size_in_bytes", "Bytes of the page file.");
+        "etcd_mvcc_db_total_size_in_bytes", "Size of the database file in bytes.");
 
     public Gauge DatabaseBytesInUse { get; } = registry.Gauge(
-        "etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes of the page file that are not free.");
+        "etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes of the database file that are in use.");
 
     public Gauge OpenReads { get; } = registry.Gauge(
-        "etcd_mvcc_db_open_read_transactions", "Read transactions of the page file that are open.");
+        "etcd_mvcc_db_open_read_transactions", "Open read transactions on the database file.");
 
     public Histogram Hash { get; } = registry.Histogram(
-        "etcd_mvcc_hash_duration_seconds", Buckets.Hash, "How long hashing the whole page file took.");
+        "etcd_mvcc_hash_duration_seconds", Buckets.Hash, "Time taken to hash the whole database file.");
 
     public Histogram HashOfRevision { get; } = registry.Histogram(
-        "etcd_mvcc_hash_rev_duration_seconds", Buckets.Hash, "How long hashing the keys at a revision took.");
+        "etcd_mvcc_hash_rev_duration_seconds", Buckets.Hash, "Time taken to hash the keys at a revision.");
 
     public CompactionMetrics Compaction { get; } = new(registry);
 }
@@ -46,24 +46,24 @@ public sealed class MvccMetrics(MetricRegistry registry)
 public sealed class CompactionMetrics(MetricRegistry registry)
 {
     public Counter Keys { get; } = registry.Counter(
-        "etcd_debugging_mvcc_db_compaction_keys_total", "Revisions of keys that compactions deleted.");
+        "etcd_debugging_mvcc_db_compaction_keys_total", "Key revisions deleted by compaction.");
 
     /// <summary>In seconds since 1970.</summary>
     public Gauge Last { get; } = registry.Gauge(
-        "etcd_debugging_mvcc_db_compaction_last", "When the last compaction ended, in seconds since 1970.");
+        "etcd_debugging_mvcc_db_compaction_last", "Unix time at which the last compaction finished.");
 
     /// <summary>In milliseconds.</summary>
     public Histogram Pause { get; } = registry.Histogram(
         "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds", Buckets.CompactionPause,
-        "How long a step of a compaction held up changes.");
+        "Time for which each compaction batch blocked writes.");
 
     /// <summary>In milliseconds.</summary>
     public Histogram Total { get; } = registry.Histogram(
         "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds", Buckets.CompactionTotal,
-        "How long compactions took from begin to end.");
+        "Total duration of each compaction.");
 
     /// <summary>In milliseconds.</summary>
     public Histogram IndexPause { get; } = registry.Histogram(
         "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds", Buckets.IndexPause,
-        "How long compacting the index held up changes.");
+        "Time for which index compaction blocked writes.");
 }

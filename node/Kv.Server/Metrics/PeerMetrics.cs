@@ -7,28 +7,29 @@ public sealed class PeerMetrics(MetricRegistry registry)
     private const string To = "To";
 
     public ScalarFamily<Gauge> Active { get; } = registry.GaugeFamily(
-        "etcd_network_active_peers", "Whether there is a connection with the member: 1 if so.", "Local", "Remote");
+        "etcd_network_active_peers", "1 if this member is connected to the peer, otherwise 0.", "Local", "Remote");
 
     public ScalarFamily<Gauge> Known { get; } = registry.GaugeFamily(
-        "etcd_network_known_peers", "Whether it is a member of the cluster: 1 if so.", "Local", "Remote");
+        "etcd_network_known_peers", "1 if the peer is a member of the cluster, otherwise 0.", "Local", "Remote");
 
     public ScalarFamily<Counter> Disconnected { get; } = registry.CounterFamily(
-        "etcd_network_disconnected_peers_total", "Times that the last connection was lost.", "Local", "Remote");
+        "etcd_network_disconnected_peers_total",
+        "Times that all connections to the peer were lost.", "Local", "Remote");
 
     public ScalarFamily<Counter> SentBytes { get; } = registry.CounterFamily(
-        "etcd_network_peer_sent_bytes_total", "Bytes of messages sent.", To);
+        "etcd_network_peer_sent_bytes_total", "Bytes sent to the peer.", To);
 
     public ScalarFamily<Counter> SendFailures { get; } = registry.CounterFamily(
-        "etcd_network_peer_sent_failures_total", "Messages that could not be sent.", To);
+        "etcd_network_peer_sent_failures_total", "Failures to send a message to the peer.", To);
 
     public ScalarFamily<Counter> ReceivedBytes { get; } = registry.CounterFamily(
-        "etcd_network_peer_received_bytes_total", "Bytes of messages received.", From);
+        "etcd_network_peer_received_bytes_total", "Bytes received from the peer.", From);
 
     public ScalarFamily<Counter> ReceiveFailures { get; } = registry.CounterFamily(
-        "etcd_network_peer_received_failures_total", "Messages that could not be taken.", From);
+        "etcd_network_peer_received_failures_total", "Failures to receive a message from the peer.", From);
 
     public HistogramFamily RoundTrip { get; } = registry.HistogramFamily(
-        "etcd_network_peer_round_trip_time_seconds", Buckets.RoundTrip, "How long it is to the member and back.", To);
+        "etcd_network_peer_round_trip_time_seconds", Buckets.RoundTrip, "Round-trip time to the peer.", To);
 
     public SnapshotMetrics SnapshotsSent { get; } = new(registry, "send", To);
 
@@ -41,15 +42,15 @@ public sealed class PeerMetrics(MetricRegistry registry)
 public sealed class SnapshotMetrics(MetricRegistry registry, string direction, string label)
 {
     public ScalarFamily<Gauge> InFlight { get; } = registry.GaugeFamily(
-        $"etcd_network_snapshot_{direction}_inflights_total", "Snapshots under way.", label);
+        $"etcd_network_snapshot_{direction}_inflights_total", "Snapshot transfers in progress.", label);
 
     public ScalarFamily<Counter> Successes { get; } = registry.CounterFamily(
-        $"etcd_network_snapshot_{direction}_success", "Snapshots that arrived.", label);
+        $"etcd_network_snapshot_{direction}_success", "Successful snapshot transfers.", label);
 
     public ScalarFamily<Counter> Failures { get; } = registry.CounterFamily(
-        $"etcd_network_snapshot_{direction}_failures", "Snapshots that did not.", label);
+        $"etcd_network_snapshot_{direction}_failures", "Failed snapshot transfers.", label);
 
     public HistogramFamily Time { get; } = registry.HistogramFamily(
         $"etcd_network_snapshot_{direction}_total_duration_seconds", Buckets.DatabaseFile,
-        "How long those that arrived took.", label);
+        "Duration of successful snapshot transfers.", label);
 }

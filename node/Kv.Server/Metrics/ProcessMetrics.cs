@@ -13,40 +13,40 @@ public static class ProcessMetrics
 
     public static void AddTo(MetricRegistry registry)
     {
-        Counter(registry, "process_cpu_seconds_total", "Time on processors.",
+        Counter(registry, "process_cpu_seconds_total", "CPU time used, in seconds.",
             () => Environment.CpuUsage.TotalTime.TotalSeconds);
-        Gauge(registry, "process_resident_memory_bytes", "Memory in use.", () => Environment.WorkingSet);
-        Gauge(registry, "process_virtual_memory_bytes", "Address space in use.", VirtualBytes);
-        Gauge(registry, "process_virtual_memory_max_bytes", "Address space there may be.",
+        Gauge(registry, "process_resident_memory_bytes", "Resident memory in bytes.", () => Environment.WorkingSet);
+        Gauge(registry, "process_virtual_memory_bytes", "Virtual memory in bytes.", VirtualBytes);
+        Gauge(registry, "process_virtual_memory_max_bytes", "Limit on virtual memory in bytes.",
             () => Limit("Max address space"));
         Gauge(registry, "process_open_fds", "Open file descriptors.", OpenDescriptors);
-        Gauge(registry, "process_max_fds", "Most file descriptors that may be open.", () => Limit("Max open files"));
+        Gauge(registry, "process_max_fds", "Limit on open file descriptors.", () => Limit("Max open files"));
         Gauge(registry, "os_fd_used", "Open file descriptors.", OpenDescriptors);
-        Gauge(registry, "os_fd_limit", "Most file descriptors that may be open.", () => Limit("Max open files"));
+        Gauge(registry, "os_fd_limit", "Limit on open file descriptors.", () => Limit("Max open files"));
         Counter(registry, "process_network_receive_bytes_total", "Bytes received by this host or container.",
             () => NetworkBytes("InOctets"));
         Counter(registry, "process_network_transmit_bytes_total", "Bytes sent by this host or container.",
             () => NetworkBytes("OutOctets"));
 
         double started = StartTime();
-        Gauge(registry, "process_start_time_seconds", "When the process began, in seconds since 1970.", () => started);
+        Gauge(registry, "process_start_time_seconds", "Unix time at which the process started.", () => started);
         AddRuntime(registry);
     }
 
     private static void AddRuntime(MetricRegistry registry)
     {
-        Gauge(registry, "dotnet_gc_heap_bytes", "Memory that objects took after the last collection.",
+        Gauge(registry, "dotnet_gc_heap_bytes", "Size of the managed heap after the last garbage collection.",
             () => GC.GetGCMemoryInfo().HeapSizeBytes);
-        Gauge(registry, "dotnet_gc_committed_bytes", "Memory that the collector holds.",
+        Gauge(registry, "dotnet_gc_committed_bytes", "Memory committed by the garbage collector.",
             () => GC.GetGCMemoryInfo().TotalCommittedBytes);
-        Counter(registry, "dotnet_gc_pause_seconds_total", "Time for which collections stopped all threads.",
+        Counter(registry, "dotnet_gc_pause_seconds_total", "Time for which garbage collection paused all threads.",
             () => GC.GetTotalPauseDuration().TotalSeconds);
-        Counter(registry, "dotnet_gc_allocated_bytes_total", "Memory that objects were given.",
+        Counter(registry, "dotnet_gc_allocated_bytes_total", "Bytes allocated on the managed heap.",
             () => GC.GetTotalAllocatedBytes());
         registry.Add(new ReadFamily(
-            "dotnet_gc_collections_total", MetricKind.Counter, "Collections, by generation.", Collections));
-        Gauge(registry, "dotnet_thread_pool_threads", "Threads of the pool.", () => ThreadPool.ThreadCount);
-        Gauge(registry, "dotnet_thread_pool_queue_length", "Work that waits for a thread of the pool.",
+            "dotnet_gc_collections_total", MetricKind.Counter, "Garbage collections, by generation.", Collections));
+        Gauge(registry, "dotnet_thread_pool_threads", "Threads in the thread pool.", () => ThreadPool.ThreadCount);
+        Gauge(registry, "dotnet_thread_pool_queue_length", "Work items queued for the thread pool.",
             () => ThreadPool.PendingWorkItemCount);
     }
 

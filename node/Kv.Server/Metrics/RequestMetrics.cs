@@ -20,18 +20,18 @@ public sealed class RequestMetrics
     public RequestMetrics(MetricRegistry registry)
     {
         _apply = registry.HistogramFamily(
-            "etcd_server_apply_duration_seconds", Buckets.Apply, "How long applying an entry took.",
+            "etcd_server_apply_duration_seconds", Buckets.Apply, "Time taken to apply an entry.",
             "version", "op", "success");
         _request = registry.HistogramFamily(
-            "etcd_server_request_duration_seconds", Buckets.Disk, "How long answering a request took.",
+            "etcd_server_request_duration_seconds", Buckets.Disk, "Time taken to serve a request.",
             "type", "success");
         _requests = registry.CounterFamily(
-            "etcd_server_client_requests_total", "Requests by kind and by the client's version.",
+            "etcd_server_client_requests_total", "Client requests, by type and client API version.",
             "type", "client_api_version");
         StreamFailures = registry.CounterFamily(
-            "etcd_network_server_stream_failures_total", "Streams that broke off.", "API", "Type");
+            "etcd_network_server_stream_failures_total", "Client streams that failed.", "API", "Type");
         var range = registry.HistogramFamily(
-            "etcd_server_range_duration_seconds", Buckets.Apply, "How long reading a range took.", "success");
+            "etcd_server_range_duration_seconds", Buckets.Apply, "Duration of range reads.", "success");
         Range = new OutcomeHistogram(outcome => range.With(outcome));
     }
 

@@ -14,21 +14,21 @@ public sealed class ServerMetrics
     {
         Role = new RoleMetrics(registry);
         Proposals = new ProposalMetrics(registry);
-        _id = registry.GaugeFamily("etcd_server_id", "The member's id, in its label.", "server_id");
+        _id = registry.GaugeFamily("etcd_server_id", "This member's ID, as a label.", "server_id");
         _clusterVersion = registry.GaugeFamily(
-            "etcd_cluster_version", "The version that the whole cluster speaks, in its label.", "cluster_version");
+            "etcd_cluster_version", "The cluster version, as a label.", "cluster_version");
         _features = registry.GaugeFamily(
-            "etcd_server_feature_enabled", "Feature gates: 1 is on.", "name", "stage");
+            "etcd_server_feature_enabled", "1 if the feature gate is enabled, otherwise 0.", "name", "stage");
         _alarms = registry.GaugeFamily(
-            "etcd_debugging_server_alarms", "Alarms: 1 is raised.", "server_id", "alarm_type");
-        QuotaBytes = registry.Gauge("etcd_server_quota_backend_bytes", "Size of the page file at which writes stop.");
+            "etcd_debugging_server_alarms", "1 while the alarm is active.", "server_id", "alarm_type");
+        QuotaBytes = registry.Gauge("etcd_server_quota_backend_bytes", "Database size at which writes are refused.");
         AuthRevision = registry.Gauge("etcd_debugging_auth_revision", "Revision of users and roles.");
         SnapshotsBeingApplied = registry.Gauge(
-            "etcd_server_snapshot_apply_in_progress_total", "Whether a snapshot of the leader is being taken in.");
-        registry.GaugeFamily("etcd_server_version", "This server's version, in its label.", "server_version")
+            "etcd_server_snapshot_apply_in_progress_total", "1 while a snapshot from the leader is being applied.");
+        registry.GaugeFamily("etcd_server_version", "This server's version, as a label.", "server_version")
             .With(ProductText.ServerVersion).Set(1);
         registry.GaugeFamily(
-            "etcd_server_go_version", "What this server runs on, in its label.", "server_go_version")
+            "etcd_server_go_version", "The .NET runtime version, as a label.", "server_go_version")
             .With(ProductText.Runtime).Set(1);
     }
 
@@ -66,27 +66,30 @@ public sealed class ServerMetrics
 /// <summary>Leader, follower, learner.</summary>
 public sealed class RoleMetrics(MetricRegistry registry)
 {
-    public Gauge HasLeader { get; } = registry.Gauge("etcd_server_has_leader", "Whether a leader is known: 1 if so.");
+    public Gauge HasLeader { get; } = registry.Gauge(
+        "etcd_server_has_leader", "1 if this member has a leader, otherwise 0.");
 
-    public Gauge IsLeader { get; } = registry.Gauge("etcd_server_is_leader", "Whether this is the leader: 1 if so.");
+    public Gauge IsLeader { get; } = registry.Gauge(
+        "etcd_server_is_leader", "1 if this member is the leader, otherwise 0.");
 
-    public Gauge IsLearner { get; } = registry.Gauge("etcd_server_is_learner", "Whether this is a learner: 1 if so.");
+    public Gauge IsLearner { get; } = registry.Gauge(
+        "etcd_server_is_learner", "1 if this member is a learner, otherwise 0.");
 
     public Counter LeaderChanges { get; } = registry.Counter(
-        "etcd_server_leader_changes_seen_total", "Changes of leader seen.");
+        "etcd_server_leader_changes_seen_total", "Leader changes seen by this member.");
 
     public Counter Contradictions { get; } = registry.Counter(
-        "kv_node_contradictions_total", "Messages of members that cannot be true beside what this one holds.");
+        "kv_node_contradictions_total", "Raft messages from peers that contradict this member's log.");
 
     public Counter HeartbeatFailures { get; } = registry.Counter(
-        "etcd_server_heartbeat_send_failures_total", "Heartbeats that left too late.");
+        "etcd_server_heartbeat_send_failures_total", "Heartbeats that the leader sent late.");
 
     public Counter Promotions { get; } = registry.Counter(
-        "etcd_server_learner_promote_successes", "Learners promoted while this was the leader.");
+        "etcd_server_learner_promote_successes", "Learners promoted while this member was the leader.");
 
     /// <summary>By reason.</summary>
     public ScalarFamily<Counter> PromotionFailures { get; } = registry.CounterFamily(
-        "etcd_server_learner_promote_failures", "Promotions refused while this was the leader.", "Reason");
+        "etcd_server_learner_promote_failures", "Promotions refused while this member was the leader.", "Reason");
 }
 
 /// <summary>Proposals and reads on their way through the log.</summary>
@@ -99,7 +102,7 @@ public sealed class ProposalMetrics(MetricRegistry registry)
         "etcd_server_proposals_applied_total", "Index of the last entry applied.");
 
     public Gauge Pending { get; } = registry.Gauge(
-        "etcd_server_proposals_pending", "Proposals that wait to be applied.");
+        "etcd_server_proposals_pending", "Proposals waiting to be applied.");
 
     /// <summary>Proposals made, and those of them whose outcome is known: what lies between is pending. Two counters
     /// cost less than a number that goes up and down.</summary>
@@ -113,8 +116,8 @@ public sealed class ProposalMetrics(MetricRegistry registry)
         "etcd_server_slow_apply_total", "Entries that took longer to apply than expected.");
 
     public Counter SlowReadIndexes { get; } = registry.Counter(
-        "etcd_server_slow_read_indexes_total", "Reads that waited long to be confirmed.");
+        "etcd_server_slow_read_indexes_total", "Read index requests that were slow to be confirmed.");
 
     public Counter FailedReadIndexes { get; } = registry.Counter(
-        "etcd_server_read_indexes_failed_total", "Reads that could not be confirmed.");
+        "etcd_server_read_indexes_failed_total", "Read index requests that failed.");
 }

@@ -5,31 +5,31 @@ public sealed class WatchMetrics(MetricRegistry registry)
 {
     private const string SendLoop = "etcd_debugging_server_watch_send_loop_";
 
-    public Gauge Streams { get; } = registry.Gauge("etcd_debugging_mvcc_watch_stream_total", "Watch streams open.");
+    public Gauge Streams { get; } = registry.Gauge("etcd_debugging_mvcc_watch_stream_total", "Open watch streams.");
 
-    public Gauge Watchers { get; } = registry.Gauge("etcd_debugging_mvcc_watcher_total", "Watchers there are.");
+    public Gauge Watchers { get; } = registry.Gauge("etcd_debugging_mvcc_watcher_total", "Number of watchers.");
 
     public Gauge SlowWatchers { get; } = registry.Gauge(
-        "etcd_debugging_mvcc_slow_watcher_total", "Watchers that are behind.");
+        "etcd_debugging_mvcc_slow_watcher_total", "Watchers that lag behind the current revision.");
 
     public Counter Events { get; } = registry.Counter("etcd_debugging_mvcc_events_total", "Events sent to watchers.");
 
     public Gauge PendingEvents { get; } = registry.Gauge(
-        "etcd_debugging_mvcc_pending_events_total", "Events that wait to be sent.");
+        "etcd_debugging_mvcc_pending_events_total", "Watch events waiting to be sent.");
 
     public Histogram SendEvents { get; } = registry.Histogram(
-        $"{SendLoop}watch_stream_duration_seconds", Buckets.Disk, "How long sending a batch of events took.");
+        $"{SendLoop}watch_stream_duration_seconds", Buckets.Disk, "Time taken to send a batch of watch events.");
 
     public Histogram SendPerEvent { get; } = registry.Histogram(
         $"{SendLoop}watch_stream_duration_per_event_seconds", Buckets.Disk,
-        "How long sending a batch of events took, divided by its events.");
+        "Time taken to send a batch of watch events, per event.");
 
     public Histogram SendControl { get; } = registry.Histogram(
         $"{SendLoop}control_stream_duration_seconds", Buckets.Disk,
-        "How long sending what is not events took.");
+        "Time taken to send a watch control message.");
 
     public Histogram SendProgress { get; } = registry.Histogram(
-        $"{SendLoop}progress_duration_seconds", Buckets.Disk, "How long sending progress took.");
+        $"{SendLoop}progress_duration_seconds", Buckets.Disk, "Time taken to send progress notifications.");
 }
 
 /// <summary>Leases.</summary>
@@ -39,11 +39,11 @@ public sealed class LeaseMetrics(MetricRegistry registry)
 
     public Counter Revoked { get; } = registry.Counter("etcd_debugging_lease_revoked_total", "Leases revoked.");
 
-    public Counter Renewed { get; } = registry.Counter("etcd_debugging_lease_renewed_total", "Leases kept alive.");
+    public Counter Renewed { get; } = registry.Counter("etcd_debugging_lease_renewed_total", "Lease renewals.");
 
     public Counter Expired { get; } = registry.Counter("etcd_debugging_server_lease_expired_total", "Leases expired.");
 
     /// <summary>In seconds.</summary>
     public Histogram TimeToLive { get; } = registry.Histogram(
-        "etcd_debugging_lease_ttl_total", Buckets.TimeToLive, "Times to live that leases were granted.");
+        "etcd_debugging_lease_ttl_total", Buckets.TimeToLive, "TTLs of granted leases, in seconds.");
 }

@@ -80,7 +80,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         if (!response.Headers.TryGetValues(PeerHeaders.ClusterId, out IEnumerable<string>? ids)
             || !PeerHeaders.TryParseId(ids.First(), out NodeId cluster))
         {
-            throw new HttpRequestException("the peer does not say which cluster it is of");
+            throw new HttpRequestException("the peer's response has no valid cluster ID");
         }
 
         return (cluster.Value, ParseMembers(body));
@@ -145,7 +145,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
             return refusal;
         return Parse(body, LeaseInternalResponse.Parser).LeaseTimeToLiveResponse is { } life
             ? PeerAnswer.Of(life)
-            : throw new HttpRequestException("the peer's answer about a lease is empty");
+            : throw new HttpRequestException("the peer's lease response is empty");
     }
 
     /// <summary>Lets the leader make a learner a voter.</summary>
@@ -182,7 +182,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         if (response.StatusCode == HttpStatusCode.OK)
             return response;
         using (response)
-            throw new HttpRequestException($"the peer answers {(int)response.StatusCode}");
+            throw new HttpRequestException($"the peer returned HTTP status {(int)response.StatusCode}");
     }
 
     private static async Task<PeerAnswer<T>> RefusalAsync<T>(
@@ -205,7 +205,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         }
         catch (IOException fault)
         {
-            throw new HttpRequestException("the peer's answer breaks off", fault);
+            throw new HttpRequestException("the peer's response is truncated", fault);
         }
     }
 
@@ -216,7 +216,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         int length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancelled);
         return length < buffer.Length
             ? buffer[..length]
-            : throw new HttpRequestException("the peer's answer is too long");
+            : throw new HttpRequestException("the peer's response is too large");
     }
 
     private static IReadOnlyList<ClusterMember> ParseMembers(byte[] json)
@@ -232,7 +232,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         }
         catch (Exception fault) when (fault is JsonException or InvalidOperationException or FormatException)
         {
-            throw new HttpRequestException("the peer's list of members makes no sense", fault);
+            throw new HttpRequestException("cannot parse the peer's member list", fault);
         }
     }
 
@@ -243,11 +243,11 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
             using var document = JsonDocument.Parse(json);
             return document.RootElement.ValueKind == JsonValueKind.Object
                 ? document.RootElement.Clone()
-                : throw new HttpRequestException("the peer's answer is no object");
+                : throw new HttpRequestException("the peer's response is not a JSON object");
         }
         catch (JsonException fault)
         {
-            throw new HttpRequestException("the peer's answer makes no sense", fault);
+            throw new HttpRequestException("cannot parse the peer's response", fault);
         }
     }
 
@@ -260,7 +260,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         }
         catch (InvalidProtocolBufferException fault)
         {
-            throw new HttpRequestException("the peer's answer makes no sense", fault);
+            throw new HttpRequestException("cannot parse the peer's response", fault);
         }
     }
 

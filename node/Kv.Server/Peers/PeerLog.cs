@@ -18,7 +18,7 @@ internal static partial class PeerLog
     [LoggerMessage(LogLevel.Information, "removed remote peer")]
     public static partial void RemovedPeer(ILogger log, NodeId localMemberId, NodeId removedRemotePeerId);
 
-    [LoggerMessage(LogLevel.Information, "added a remote that is no member known here, to answer it")]
+    [LoggerMessage(LogLevel.Information, "added a remote peer that is not a known member, in order to reply to it")]
     public static partial void AddedRemote(
         ILogger log, NodeId localMemberId, NodeId remotePeerId, IEnumerable<string> remotePeerUrls);
 
@@ -37,10 +37,10 @@ internal static partial class PeerLog
     [LoggerMessage(LogLevel.Debug, "failed to dial remote peer")]
     public static partial void FailedToDial(ILogger log, string streamReaderType, NodeId remotePeerId, string error);
 
-    [LoggerMessage(LogLevel.Information, "accepted a stream of a remote peer")]
+    [LoggerMessage(LogLevel.Information, "accepted a stream from a remote peer")]
     public static partial void AcceptedStream(ILogger log, string streamWriterType, NodeId remotePeerId);
 
-    [LoggerMessage(LogLevel.Warning, "closed a stream of a remote peer")]
+    [LoggerMessage(LogLevel.Warning, "closed a stream with a remote peer")]
     public static partial void ClosedStream(ILogger log, string streamWriterType, NodeId remotePeerId, string reason);
 
     [LoggerMessage(LogLevel.Warning, "rejected stream from remote peer because it was removed")]
@@ -93,6 +93,6 @@ internal static partial class PeerLog
     [LoggerMessage(LogLevel.Warning, "the member has been permanently removed from the cluster")]
     public static partial void FoundRemoved(ILogger log, NodeId localMemberId, NodeId remotePeerId);
 
-    [LoggerMessage(LogLevel.Error, "the traffic with a peer met what it should not have")]
+    [LoggerMessage(LogLevel.Error, "unexpected exception while communicating with a peer")]
     public static partial void Faulted(ILogger log, string place, Exception fault);
 }

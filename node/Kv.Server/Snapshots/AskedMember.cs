@@ -55,7 +55,7 @@ internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusRespo
             return "has no leader";
         string own = $"memberID:{status.Header.MemberId} alarm:CORRUPT";
         if (status.Errors.Any(error => error.Contains(own, StringComparison.Ordinal)))
-            return "has the alarm CORRUPT";
+            return "has an active CORRUPT alarm";
         return AppliedIndex + LagMax < furthest ? $"is {furthest - AppliedIndex} entries behind" : null;
     }
 
@@ -70,7 +70,7 @@ internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusRespo
             ({ } certificate, { } key) => new KeyCertificatePair(
                 File.ReadAllText(certificate), File.ReadAllText(key)),
             (null, null) => null,
-            _ => throw new CommandFailedException("--cert and --key are given together or not at all"),
+            _ => throw new CommandFailedException("--cert and --key must be used together"),
         };
         string? roots = options.AuthorityFile is { } file ? File.ReadAllText(file) : null;
         return new SslCredentials(roots, own, verifyPeerCallback: null);

@@ -38,7 +38,7 @@ internal sealed class FilePlace(string path) : ISnapshotPlace
         if (IsThere(label.OwnerUid))
             return Task.FromResult(false);
         if (draft.File.Length != label.Size)
-            throw new IOException($"{Location}: the content has {draft.File.Length} bytes in place of {label.Size}");
+            throw new IOException($"{Location}: the snapshot has {draft.File.Length} bytes, expected {label.Size}");
         draft.File.Flush(flushToDisk: true);
         WriteLabel(label);
         draft.MoveTo(path);

@@ -46,14 +46,17 @@ internal sealed class MemberChoice : IDisposable
     private static AskedMember[] Choose(AskedMember[] members, TakeOptions options)
     {
         if (members.Length == 0)
-            throw new CommandFailedException($"no member answers at {string.Join(',', options.Endpoints)}");
+            throw new CommandFailedException(
+                $"no member responded at {string.Join(',', options.Endpoints)}; check the endpoints and the TLS "
+                + "settings");
         ulong[] clusters = [.. members.Select(member => member.ClusterId).Distinct()];
         if (clusters.Length > 1)
-            throw new CommandFailedException("the endpoints are of different clusters: nothing is taken from any");
+            throw new CommandFailedException(
+                "the endpoints belong to different clusters, so no snapshot was taken; check --endpoints");
         if (options.ClusterId != 0 && options.ClusterId != clusters[0])
         {
             throw new CommandFailedException(
-                $"the endpoints are of the cluster {clusters[0]:x}, and not of {options.ClusterId:x}");
+                $"the endpoints belong to cluster {clusters[0]:x}, but --cluster-id is {options.ClusterId:x}");
         }
 
         ulong furthest = members.Max(member => member.RaftIndex);
@@ -67,6 +70,6 @@ internal sealed class MemberChoice : IDisposable
             return fit;
         IEnumerable<string> faults =
             members.Select(member => $"{member.Endpoint} {member.FaultFor(furthest)}");
-        throw new CommandFailedException($"no member is fit to take a snapshot from: {string.Join("; ", faults)}");
+        throw new CommandFailedException($"no member can provide a snapshot: {string.Join("; ", faults)}");
     }
 }

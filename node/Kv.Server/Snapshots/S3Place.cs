@@ -64,7 +64,7 @@ internal sealed class S3Place : ISnapshotPlace
         return new S3Place(new AmazonS3Client(Credentials(), config), settings, bucket, key);
     }
 
-    public Task<PlacedSnapshot?> FindAsync(CancellationToken stop) => CallAsync("look for", async () =>
+    public Task<PlacedSnapshot?> FindAsync(CancellationToken stop) => CallAsync("look up", async () =>
     {
         try
         {
@@ -146,7 +146,7 @@ internal sealed class S3Place : ISnapshotPlace
         found = await FindAsync(stop);
         ForeignSnapshotException.ThrowIfForeign(Location, found, label.OwnerUid);
         if (found?.Size != label.Size)
-            throw new IOException($"{Location} has {found?.Size ?? 0} bytes after {label.Size} were written");
+            throw new IOException($"{Location} has {found?.Size ?? 0} bytes after the upload, expected {label.Size}");
     }
 
     public async Task DeleteAsync(string ownerUid, CancellationToken stop)
@@ -169,7 +169,7 @@ internal sealed class S3Place : ISnapshotPlace
         if (string.IsNullOrEmpty(id) || string.IsNullOrEmpty(secret))
         {
             throw new CommandFailedException(
-                "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are needed in the environment for s3://");
+                "s3:// requires the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
         }
 
         string? token = Environment.GetEnvironmentVariable("AWS_SESSION_TOKEN");
@@ -217,7 +217,7 @@ internal sealed class S3Place : ISnapshotPlace
 
         return sent == size
             ? parts
-            : throw new IOException($"{Location}: the content has {sent} bytes in place of {size}");
+            : throw new IOException($"{Location}: the snapshot has {sent} bytes, expected {size}");
     }
 
     private Task<CompleteMultipartUploadResponse> CompleteAsync(

@@ -28,7 +28,7 @@ internal sealed class S3ReadStream(Func<long, CancellationToken, Task<Stream>> o
                 _current ??= await open(_position, cancellationToken);
                 int count = await _current.ReadAsync(buffer, cancellationToken);
                 if (count == 0)
-                    throw new EndOfStreamException($"the content ended at {_position} of {length} bytes");
+                    throw new EndOfStreamException($"the download ended after {_position} of {length} bytes");
                 _position += count;
                 return count;
             }

@@ -14,44 +14,51 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
 
     private readonly Option<string> _owner = new("--owner")
     {
-        Description = "whose the snapshot is: what another has put there is neither overwritten nor deleted",
+        Description = "ID of the snapshot's owner; a snapshot with a different owner is never overwritten or deleted",
         Required = true,
     };
 
     private readonly Option<string?> _s3Endpoint = new("--s3-endpoint")
     {
-        Description = "URL of the service that speaks S3, if it is not that of AWS",
+        Description = "URL of an S3-compatible service (default: AWS); credentials are read from AWS_ACCESS_KEY_ID and "
+            + "AWS_SECRET_ACCESS_KEY",
     };
 
-    private readonly Option<string?> _s3Region = new("--s3-region") { Description = "its region (us-east-1)" };
+    private readonly Option<string?> _s3Region = new("--s3-region") { Description = "S3 region (default: us-east-1)" };
 
     private readonly Option<string?> _messageFile = new("--message-file")
     {
-        Description = "a file to write the answer, or the error, to as well",
+        Description = "also write the result or the error to this file",
     };
 
     public Command Take()
     {
         var endpoints = new Option<string>("--endpoints")
         {
-            Description = "client URLs of the members, by commas",
+            Description = "comma-separated client URLs of the members",
             Required = true,
         };
         var to = new Option<string>("--to")
         {
-            Description = "where to: file:///folder/name or s3://bucket/name",
+            Description = "where to store the snapshot: file:///folder/name or s3://bucket/name",
             Required = true,
         };
-        var authority = new Option<string?>("--cacert") { Description = "whom to trust, in place of the system's" };
-        var certificate = new Option<string?>("--cert") { Description = "what to show to the members" };
-        var key = new Option<string?>("--key") { Description = "its key" };
+        var authority = new Option<string?>("--cacert")
+        {
+            Description = "CA bundle for verifying the members (default: the system's roots)",
+        };
+        var certificate = new Option<string?>("--cert")
+        {
+            Description = "client certificate to present to the members",
+        };
+        var key = new Option<string?>("--key") { Description = "private key for --cert" };
         var cluster = new Option<string?>("--cluster-id")
         {
-            Description = "id of the cluster that they have to be of, in hexadecimal",
+            Description = "expected cluster ID, in hexadecimal",
         };
         var scratch = new Option<string>("--scratch")
         {
-            Description = "folder for the snapshot until it is verified",
+            Description = "directory that holds the snapshot until it is verified",
             DefaultValueFactory = _ => Path.GetTempPath(),
         };
         var command = new Command("take", "Takes a verified snapshot of a running cluster")
@@ -80,8 +87,12 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
 
     public Command Delete()
     {
-        var at = new Option<string>("--at") { Description = "where it is", Required = true };
-        var command = new Command("delete", "Deletes a snapshot, if it is the owner's")
+        var at = new Option<string>("--at")
+        {
+            Description = "location of the snapshot: file:///folder/name or s3://bucket/name",
+            Required = true,
+        };
+        var command = new Command("delete", "Deletes a snapshot if it belongs to the given owner")
         {
             at, _owner, _s3Endpoint, _s3Region, _messageFile,
         };
@@ -112,7 +123,7 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         catch (Exception fault) when (
             fault is CommandFailedException or IOException or UnauthorizedAccessException or OperationCanceledException)
         {
-            string text = fault is OperationCanceledException ? "it was ended from outside" : fault.Message;
+            string text = fault is OperationCanceledException ? "the command was interrupted" : fault.Message;
             await error.WriteLineAsync($"Error: {text}");
             if (messageFile is not null)
                 await File.WriteAllTextAsync(messageFile, TakenSnapshot.ErrorJson(text));
@@ -125,7 +136,7 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         string owner = parsed.GetRequiredValue(_owner);
         return Regex.IsMatch(owner, "^[A-Za-z0-9-]{1,64}$", RegexOptions.CultureInvariant)
             ? owner
-            : throw new CommandFailedException("--owner is at most 64 letters, digits and hyphens");
+            : throw new CommandFailedException("--owner must be 1 to 64 letters, digits or hyphens");
     }
 
     private static Uri[] ReadEndpoints(string text) =>
@@ -133,7 +144,7 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         .. text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(each =>
             Uri.TryCreate(each, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"
                 ? url
-                : throw new CommandFailedException($"'{each}' is no URL of a member")),
+                : throw new CommandFailedException($"--endpoints: '{each}' is not a valid client URL")),
     ];
 
     private static ulong ReadId(string? text)
@@ -142,6 +153,6 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
             return 0;
         return ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)
             ? id
-            : throw new CommandFailedException($"'{text}' is no id of a cluster");
+            : throw new CommandFailedException($"--cluster-id: '{text}' is not a hexadecimal cluster ID");
     }
 }

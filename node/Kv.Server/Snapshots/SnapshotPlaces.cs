@@ -11,7 +11,7 @@ internal static class SnapshotPlaces
     {
         string path = Uri.UnescapeDataString(location.AbsolutePath);
         if (path.EndsWith('/') || path.Length < 2)
-            throw new CommandFailedException($"{location} names a folder: the name of a file is needed");
+            throw new CommandFailedException($"{location} is a directory; add a file name");
 
         // The library of S3 is large, and is not loaded unless it is used: hence a method of its own.
         return location.Scheme switch
@@ -19,7 +19,7 @@ internal static class SnapshotPlaces
             "file" when location.Host.Length == 0 => new FilePlace(path),
             "s3" when location.Host.Length > 0 => OpenS3(location.Host, path[1..], settings),
             _ => throw new CommandFailedException(
-                $"{location} is no place for a snapshot: file:///folder/name or s3://bucket/name is needed"),
+                $"{location} is not a valid snapshot location; use file:///folder/name or s3://bucket/name"),
         };
     }
 
@@ -28,7 +28,7 @@ internal static class SnapshotPlaces
         Uri.TryCreate(text, UriKind.Absolute, out Uri? location)
             ? location
             : throw new CommandFailedException(
-                $"'{text}' is no URL: file:///folder/name or s3://bucket/name is needed");
+                $"'{text}' is not a URL; use file:///folder/name or s3://bucket/name");
 
     private static S3Place OpenS3(string bucket, string key, S3Settings? settings) =>
         S3Place.Open(bucket, key, settings ?? new S3Settings(Endpoint: null, Region: null));

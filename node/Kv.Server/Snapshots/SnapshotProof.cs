@@ -61,7 +61,7 @@ internal static class SnapshotProof
                     new CallOptions(
                         deadline: TimeProvider.System.GetUtcNow().UtcDateTime + HashLimit, cancellationToken: stop));
                 if (answer.CompactRevision != history.CompactRevision)
-                    answers.Add($"{member.Endpoint} has compacted at {answer.CompactRevision}");
+                    answers.Add($"{member.Endpoint} has compacted at revision {answer.CompactRevision}");
                 else if (answer.Hash == history.Hash)
                     return;
                 else
@@ -77,8 +77,8 @@ internal static class SnapshotProof
     }
 
     private static IOException Differs(KeyValueHash history, Uri endpoint, uint hash) => new(
-        $"the snapshot's history has the hash {history.Hash} at revision {history.Revision} (compacted at " +
-        $"{history.CompactRevision}), and that of {endpoint} has {hash}: one of them is damaged");
+        $"the snapshot has hash {history.Hash} at revision {history.Revision} (compacted at " +
+        $"{history.CompactRevision}), but {endpoint} has hash {hash}: either the snapshot or that member is damaged");
 
     private static string CheckTrailer(FileStream file)
     {
@@ -86,7 +86,7 @@ internal static class SnapshotProof
         using var whole = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         file.Position = 0;
         if (file.Length < HashBytes || file.Length % SectorBytes != HashBytes)
-            throw new IOException($"the snapshot has {file.Length} bytes and so lacks the checksum at its end");
+            throw new IOException($"the snapshot ({file.Length} bytes) does not end with a checksum");
 
         byte[] chunk = new byte[ChunkBytes];
         for (long left = file.Length - HashBytes; left > 0;)
@@ -105,7 +105,7 @@ internal static class SnapshotProof
         if (!computed.AsSpan().SequenceEqual(trailer))
         {
             throw new IOException(
-                $"the snapshot is not what was sent: expected sha256 {Convert.ToHexStringLower(trailer)}, got " +
+                $"the snapshot was damaged in transit: expected sha256 {Convert.ToHexStringLower(trailer)}, got " +
                 Convert.ToHexStringLower(computed));
         }
 

@@ -60,7 +60,7 @@ internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
             catch (Exception fault) when (IsPassing(fault) && attempt < options.AttemptsMax)
             {
                 await Console.Error.WriteLineAsync(
-                    $"attempt {attempt} of {options.AttemptsMax}, from {source.Endpoint}: {fault.Message}");
+                    $"attempt {attempt} of {options.AttemptsMax} with {source.Endpoint} failed: {fault.Message}");
             }
         }
     }
@@ -89,17 +89,22 @@ internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
             }
 
             if (left != 0)
-                throw new DownloadException($"{source.Endpoint} ended the snapshot {left} bytes too early");
+            {
+                throw new DownloadException(
+                    $"the snapshot from {source.Endpoint} is truncated: {left} bytes are missing");
+            }
+
             Shredder.Shorten(file, file.Position); // an earlier one may have been longer
         }
         catch (RpcException fault) when (!stop.IsCancellationRequested)
         {
             throw new DownloadException(
-                $"{source.Endpoint} broke off the snapshot: {fault.Status.Detail} ({fault.StatusCode})", fault);
+                $"the snapshot transfer from {source.Endpoint} failed: {fault.Status.Detail} "
+                + $"({fault.StatusCode})", fault);
         }
         catch (OperationCanceledException fault) when (!stop.IsCancellationRequested)
         {
-            throw new DownloadException($"{source.Endpoint} said nothing for {options.Patience}", fault);
+            throw new DownloadException($"{source.Endpoint} sent no data for {options.Patience}", fault);
         }
     }
 

@@ -11,8 +11,9 @@ internal static class DataMarker
         if (path is not null && File.Exists(path))
         {
             throw new BootstrapException(
-                $"the data of this member is gone from {dataDirectory}: {path} says that it had some. It must not "
-                + "start without it; remove it from its cluster and add a new one, or bring the data back");
+                $"this member's data is missing from {dataDirectory}, but the marker file {path} shows that it had "
+                + "data. Starting without it is unsafe. Put the data back, or remove this member from the cluster and "
+                + "add a new one");
         }
     }
 

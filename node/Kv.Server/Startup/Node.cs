@@ -378,14 +378,14 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     // more is acknowledged; the next start finds out from the files what is there.
     private void OnFault(string lane, Exception fault)
     {
-        Log.Failed(log, new InvalidOperationException($"The {lane} lane failed: {fault.Message}", fault));
+        Log.Failed(log, new InvalidOperationException($"The {lane} loop failed: {fault.Message}", fault));
         exit(ExitFailed);
     }
 
     // The page that was read is one of many. Nobody can say which others are damaged, and read as something else.
     private void OnDamage(string place, Exception damage)
     {
-        Log.Failed(log, new InvalidOperationException($"{place} found damage: {damage.Message}", damage));
+        Log.Failed(log, new InvalidOperationException($"{place} found corrupt data: {damage.Message}", damage));
         exit(ExitFailed);
     }
 

@@ -15,6 +15,6 @@ internal static class AuthorityFile
         return anchors.Count > 0
             ? anchors
             : throw new TlsFileException(
-                $"{files[0].Path}: failed to find any PEM data in it: nobody would be trusted");
+                $"{files[0].Path}: failed to find any PEM data in the CA bundle");
     }
 }

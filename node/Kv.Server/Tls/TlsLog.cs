@@ -19,10 +19,10 @@ internal static partial class TlsLog
     public static partial void MadeCertificate(
         ILogger log, string certificatePath, string keyPath, DateTimeOffset certificateValidityBoundNotAfter);
 
-    [LoggerMessage(LogLevel.Information, "read certificate files again, as they have changed")]
+    [LoggerMessage(LogLevel.Information, "reloaded changed certificate files")]
     public static partial void ReloadedFiles(ILogger log, IEnumerable<string> paths);
 
-    [LoggerMessage(LogLevel.Error, "certificate files have changed to what cannot be used; keeping what was there")]
+    [LoggerMessage(LogLevel.Error, "failed to reload changed certificate files; still using the previous ones")]
     public static partial void FailedToReload(ILogger log, IEnumerable<string> paths, Exception fault);
 
     public static void RejectedClient(ILogger log, TlsRejection rejection)

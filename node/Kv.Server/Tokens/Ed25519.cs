@@ -36,7 +36,7 @@ internal sealed partial class Ed25519 : SafeHandle
         SetHandle(key);
         CanSign = canSign;
         if (IsInvalid)
-            throw new CryptographicException("OpenSSL does not take the key.");
+            throw new CryptographicException("OpenSSL rejected the key.");
         byte[] bytes = new byte[KeyBytes];
         nuint length = KeyBytes;
         Require(GetRawPublicKey(handle, bytes, ref length));
@@ -113,7 +113,7 @@ internal sealed partial class Ed25519 : SafeHandle
     private static void Require(int result)
     {
         if (result != 1)
-            throw new CryptographicException("OpenSSL failed to use a key of Ed25519.");
+            throw new CryptographicException("OpenSSL failed to use an Ed25519 key.");
     }
 
     [LibraryImport(Library, EntryPoint = "EVP_PKEY_new_raw_private_key")]

@@ -36,7 +36,11 @@ internal static class LogBirth
         foreach (string name in disk.List(directory))
         {
             if (name != TouchTest && !name.EndsWith(".tmp", StringComparison.Ordinal))
-                throw new IOException($"create {directory}: it holds no log, but {name}; move that away");
+            {
+                throw new IOException(
+                    $"cannot create a WAL in {directory}: the directory contains the unexpected file {name}; move it "
+                    + "elsewhere");
+            }
         }
 
         disk.DeleteDirectory(directory);

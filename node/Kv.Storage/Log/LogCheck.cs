@@ -23,7 +23,7 @@ public static class LogCheck
         summary = null;
         if (!LogReader.Exists(disk, directory))
         {
-            findings.Add(Damage(directory, $"there is no log here (no *.wal file); {LogRemedy.Replace}"));
+            findings.Add(Damage(directory, $"the WAL is missing (no *.wal file); {LogRemedy.Replace}"));
             return findings;
         }
 
@@ -34,8 +34,8 @@ public static class LogCheck
         {
             findings.Add(Note(
                 Path.Combine(directory, newest[0].ToString()),
-                $"the segments before this one are missing, although {all.Count - newest.Count} older ones are there; "
-                + "those are of no use and can be deleted"));
+                $"there is a gap before this segment; the {all.Count - newest.Count} segments older than the gap are "
+                + "unusable and can be deleted"));
         }
 
         for (int i = 0; i < newest.Count; i++)
@@ -54,7 +54,7 @@ public static class LogCheck
         {
             string path = Path.Combine(directory, name);
             if (SnapDirectory.Load(disk, path, out string fault) is null)
-                findings.Add(Note(path, $"{fault}; it can be deleted"));
+                findings.Add(Note(path, $"{fault}; the file can be deleted"));
         }
 
         return findings;
@@ -68,7 +68,7 @@ public static class LogCheck
             {
                 findings.Add(Note(
                     Path.Combine(directory, name),
-                    "a copy of a segment as a crash left it, made before its torn end was cut off; it can be deleted"));
+                    "this is a backup of a WAL segment, made before it was repaired after a crash; it can be deleted"));
             }
         }
     }
@@ -82,8 +82,8 @@ public static class LogCheck
         {
             findings.Add(Note(
                 end.Place.ToString(),
-                $"the last write before a crash is torn; its {end.TornBytes} bytes, which nobody was promised, will be "
-                + "cut off at the next start"));
+                $"a crash left the last write incomplete; its {end.TornBytes} bytes were never acknowledged and will "
+                + "be discarded at the next start"));
         }
     }
 
@@ -97,7 +97,7 @@ public static class LogCheck
             if (summary.Snapshots.Count == 0)
             {
                 findings.Add(Damage(
-                    directory, $"the log has no snapshot from which it could be read; {LogRemedy.Replace}"));
+                    directory, $"the WAL has no snapshot record to start reading from; {LogRemedy.Replace}"));
                 return;
             }
 

@@ -31,10 +31,10 @@ internal sealed class LogCollector(LogSnapshot? from)
             RecordType.Checksum => true,
             _ => throw new CorruptDataException(
                 place.ToString(),
-                $"record of the unknown type {(int)frame.Type}, perhaps of a newer version than this"),
+                $"the record has unknown type {(int)frame.Type}; a newer version may have written it"),
         };
         if (!isRight)
-            CorruptDataException.Throw(place.ToString(), $"{frame.Type} record that cannot be parsed");
+            CorruptDataException.Throw(place.ToString(), $"cannot parse this {frame.Type} record");
     }
 
     /// <summary>The outcome if entries were wanted; <paramref name="place"/> is where the log ends.</summary>
@@ -57,7 +57,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         {
             CorruptDataException.Throw(
                 place.ToString(),
-                $"the log has no record of the snapshot at index {wanted.Index}, from which it is to be read");
+                $"cannot read the WAL from index {wanted.Index}: it has no record of the snapshot at that index");
         }
 
         if (_jump.Index > State.Commit)
@@ -69,15 +69,15 @@ internal sealed class LogCollector(LogSnapshot? from)
         {
             CorruptDataException.Throw(
                 place.ToString(),
-                $"the log cannot be read from index {wanted.Index}: what came before {_jump.Index} reached this member "
-                + $"as a snapshot; it can be read from there");
+                $"cannot read the WAL from index {wanted.Index}: this member received the entries before {_jump.Index} "
+                + "as a snapshot, so the WAL is readable only from there");
         }
 
         if (LastIndex < State.Commit)
         {
             CorruptDataException.Throw(
                 place.ToString(),
-                $"the log ends with entry {LastIndex}, but says that entries up to {State.Commit} are committed; "
+                $"the WAL ends at entry {LastIndex}, but records that entries up to {State.Commit} are committed; "
                 + LogRemedy.Replace);
         }
     }
@@ -90,9 +90,9 @@ internal sealed class LogCollector(LogSnapshot? from)
         {
             CorruptDataException.Throw(
                 place.ToString(),
-                $"this segment belongs to member {metadata.NodeId:x} of cluster {metadata.ClusterId:x}, those before "
-                + $"it to member {before.NodeId:x} of cluster {before.ClusterId:x}; "
-                + "the files of several members were mixed");
+                $"this segment belongs to member {metadata.NodeId:x} of cluster {metadata.ClusterId:x}, but earlier "
+                + $"segments belong to member {before.NodeId:x} of cluster {before.ClusterId:x}; the directory mixes "
+                + "WAL files of different members");
         }
 
         Metadata = metadata;
@@ -117,7 +117,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         {
             CorruptDataException.Throw(
                 place.ToString(),
-                $"entries {LastIndex + 1} to {entry.Index - 1} are missing before this one; " + LogRemedy.Replace);
+                $"entries {LastIndex + 1} to {entry.Index - 1} are missing before this record; " + LogRemedy.Replace);
         }
 
         LastIndex = entry.Index;
@@ -157,8 +157,8 @@ internal sealed class LogCollector(LogSnapshot? from)
             {
                 CorruptDataException.Throw(
                     place.ToString(),
-                    $"the snapshot at index {snapshot.Index} is of term {snapshot.Term} here, "
-                    + $"of {wanted.Term} elsewhere");
+                    $"the snapshot at index {snapshot.Index} has term {snapshot.Term} in the WAL, "
+                    + $"expected term {wanted.Term}");
             }
 
             _hasFrom = true;

@@ -6,6 +6,6 @@ internal static class LogRemedy
     public const string Replace = Remedy.ReplaceMember;
 
     public static string CutAt(LogPlace place, ulong lastIndex) =>
-        $"{Replace}; to give up every entry after {lastIndex} instead, although some may have been acknowledged, copy "
-        + $"the file away and truncate it to {place.Offset} bytes";
+        $"{Replace}. Alternatively, back up the file and truncate it to {place.Offset} bytes; this discards every "
+        + $"entry after {lastIndex}, even acknowledged ones";
 }

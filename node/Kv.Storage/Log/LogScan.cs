@@ -34,8 +34,8 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             string? fault = item switch
             {
                 SegmentItem.Record => FindFault(frame, place, isFirst),
-                SegmentItem.CutShort => "the file ends before this record does",
-                SegmentItem.Malformed => "this is no record",
+                SegmentItem.CutShort => "the file ends in the middle of a record",
+                SegmentItem.Malformed => "the record is malformed",
                 _ => null,
             };
 
@@ -48,7 +48,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
                 continue;
             }
 
-            fault ??= "the log ends here, yet something follows";
+            fault ??= "unexpected data after the end of the WAL";
             if (!hasMetadata)
                 ThrowHeadless(place, item);
             Tail tail = TornTail.Judge(file, reader.Offset, evidence, collector.LastIndex);
@@ -64,20 +64,22 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
         if (place.Offset == 0)
         {
             if (!isSeed)
-                return "a segment must begin with a checksum";
+                return "the segment does not begin with a checksum record";
             if (!isFirst && frame.Checksum != _checksum)
             {
                 CorruptDataException.Throw(
                     place.ToString(),
-                    "this segment does not continue the one before it: the end of that one is missing, or it was "
-                    + $"replaced; {LogRemedy.Replace}");
+                    "this segment does not continue the previous segment, which was truncated or replaced; "
+                    + LogRemedy.Replace);
             }
 
             return null;
         }
 
         uint computed = Crc32C.Append(_checksum, frame.Content);
-        return computed == frame.Checksum ? null : $"checksum is {frame.Checksum:x8}, computed {computed:x8}";
+        return computed == frame.Checksum
+            ? null
+            : $"checksum mismatch: stored {frame.Checksum:x8}, computed {computed:x8}";
     }
 
     private static void ThrowHeadless(LogPlace place, SegmentItem item)
@@ -85,8 +87,8 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
         bool isEmpty = item is SegmentItem.EndOfFile or SegmentItem.Zero;
         CorruptDataException.Throw(
             place.ToString(),
-            (isEmpty ? "the log was emptied: " : "the head of the segment was damaged: ")
-            + $"there is no record of whose it is, and one was on disk before the file got its name; "
+            (isEmpty ? "the WAL was emptied: " : "the start of the segment is damaged: ")
+            + "the record that identifies the member is missing, which a crash cannot cause; "
             + LogRemedy.Replace);
     }
 
@@ -95,13 +97,13 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
         string after = tail.RecordsAfter == 0
             ? ""
             : $"; {tail.RecordsAfter} records follow"
-                + (tail.LastIndexAfter > 0 ? $", the last entry among them {tail.LastIndexAfter}" : "");
+                + (tail.LastIndexAfter > 0 ? $", up to entry {tail.LastIndexAfter}" : "");
         string why = (isLast, tail.Kind) switch
         {
-            (false, _) => "later segments follow, so this was on disk and has been damaged since",
+            (false, _) => "later segments exist, so this record was damaged after it was synced to disk",
             (_, TailKind.LostMiddle) =>
-                "some were written only after this was safely on disk: it has been damaged since",
-            _ => "no sector of it is missing, as it would be had a crash torn it: it has been altered since",
+                "later records show that this record was damaged after it was synced to disk",
+            _ => "no sector is missing, so the record was altered on disk, not torn by a crash",
         };
         CorruptDataException.Throw(
             place.ToString(),

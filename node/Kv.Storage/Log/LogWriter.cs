@@ -252,7 +252,7 @@ public sealed class LogWriter : IDisposable
         if (!_isUsable)
         {
             throw new IOException(
-                $"{_segments.Current.Path}: the log is closed, or a write or sync of it failed before");
+                $"{_segments.Current.Path}: the WAL is closed, or an earlier write or sync failed");
         }
     }
 }

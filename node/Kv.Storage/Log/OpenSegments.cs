@@ -121,6 +121,6 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
     private static void Lock(IFile file)
     {
         if (!file.TryLock())
-            throw new IOException($"lock {file.Path}: another process has this log open");
+            throw new IOException($"lock {file.Path}: another process is using this WAL; stop that process first");
     }
 }

@@ -15,8 +15,8 @@ internal static class SegmentSet
         {
             CorruptDataException.Throw(
                 directory,
-                $"the log begins with {all[0]}, which holds entries from {all[0].FirstIndex} on, but is to be read "
-                + $"from {index}: earlier segments are missing; {LogRemedy.Replace}");
+                $"the WAL must be read from entry {index}, but its first segment {all[0]} begins at entry "
+                + $"{all[0].FirstIndex}: earlier segments are missing; {LogRemedy.Replace}");
         }
 
         for (int i = first + 1; i < all.Count; i++)
@@ -61,7 +61,7 @@ internal static class SegmentSet
     {
         IReadOnlyList<SegmentName> all = SegmentName.In(disk, directory);
         if (all.Count == 0)
-            CorruptDataException.Throw(directory, $"there is no log here (no *.wal file); {LogRemedy.Replace}");
+            CorruptDataException.Throw(directory, $"the WAL is missing (no *.wal file); {LogRemedy.Replace}");
         return all;
     }
 
@@ -71,7 +71,7 @@ internal static class SegmentSet
             return;
         CorruptDataException.Throw(
             directory,
-            $"{after.Sequence - before.Sequence - 1} segments are missing between {before} and {after}, and with them "
+            $"{after.Sequence - before.Sequence - 1} segments are missing between {before} and {after}; they held "
             + $"entries up to {after.FirstIndex - 1}; {LogRemedy.Replace}");
     }
 }

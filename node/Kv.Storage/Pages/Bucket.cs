@@ -84,7 +84,7 @@ public readonly struct Bucket
         for (int depth = 0; !page.IsLeaf; depth++)
         {
             if (depth == DepthMax)
-                State.ThrowCorrupt(page.Id, "the tree goes round in a circle");
+                State.ThrowCorrupt(page.Id, "the B+tree contains a cycle");
             page = State.GetPage(page.Child(page.SearchBranch(key)));
         }
 

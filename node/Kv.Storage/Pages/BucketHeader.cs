@@ -34,7 +34,7 @@ internal readonly unsafe struct BucketHeader
     public static BucketHeader Parse(CommittedState state, PageId page, ReadOnlySpan<byte> value)
     {
         if (value.Length < BucketHeaderBytes)
-            state.ThrowCorrupt(page, "a bucket's header is cut short");
+            state.ThrowCorrupt(page, "a bucket header is truncated");
 
         var root = new PageId(BinaryPrimitives.ReadUInt64LittleEndian(value));
         ulong sequence = BinaryPrimitives.ReadUInt64LittleEndian(value[BucketSequenceOffset..]);
@@ -48,7 +48,7 @@ internal readonly unsafe struct BucketHeader
             start + BucketHeaderBytes,
             value.Length - BucketHeaderBytes);
         if (!header.HoldsLeaf())
-            state.ThrowCorrupt(page, "an inline bucket holds no leaf");
+            state.ThrowCorrupt(page, "an inline bucket has no leaf page");
         return header;
     }
 

@@ -83,7 +83,7 @@ internal sealed unsafe class CommittedState
     {
         ulong page = id.Value;
         if (page < FirstDataPage || page >= _highWater)
-            ThrowCorrupt(id, $"is not below the high water mark, {_highWater}");
+            ThrowCorrupt(id, $"the page is outside the range of data pages (high water mark {_highWater})");
 
         byte* start = _start + (page * _pageSize);
         if (*(ulong*)start != page || *(uint*)(start + OverflowOffset) >= _highWater - page)
@@ -98,15 +98,17 @@ internal sealed unsafe class CommittedState
     private void ThrowBadHeader(PageId id, int flags)
     {
         bool isKnown = flags is LeafFlag or BranchFlag;
-        ThrowCorrupt(id, isKnown ? "the elements do not fit" : $"is neither leaf nor branch: flags {flags:x}");
+        ThrowCorrupt(id, isKnown
+            ? "the elements do not fit in the page"
+            : $"the page is neither a leaf nor a branch: flags {flags:x}");
     }
 
     private void ThrowMisplaced(PageId id)
     {
         ulong found = *(ulong*)(_start + (id.Value * _pageSize));
-        ThrowCorrupt(
-            id,
-            found != id.Value ? $"page {found} lies here" : "reaches past the high water mark");
+        ThrowCorrupt(id, found != id.Value
+            ? $"the page header has the wrong ID {found}"
+            : "the page extends past the high water mark");
     }
 }
 

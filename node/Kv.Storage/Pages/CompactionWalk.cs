@@ -146,7 +146,7 @@ internal sealed class CompactionWalk(
 
         var node = tree.Unpack(key, depth);
         if (node.Page != id)
-            transaction.State.ThrowCorrupt(id, "the keys above it do not lead to it");
+            transaction.State.ThrowCorrupt(id, "the keys of the parent pages do not lead to this page");
         node.Destination = destination;
         MovedPages += count;
     }

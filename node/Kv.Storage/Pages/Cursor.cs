@@ -122,7 +122,7 @@ public unsafe struct Cursor
         while (!page.IsLeaf)
         {
             if (page.Count == 0)
-                _bucket.State.ThrowCorrupt(page.Id, "a branch without children");
+                _bucket.State.ThrowCorrupt(page.Id, "the branch page has no children");
             page = Enter(page, depth++, toLast ? page.Count - 1 : 0);
         }
 
@@ -134,7 +134,7 @@ public unsafe struct Cursor
     private Page Enter(Page branch, int depth, int index)
     {
         if (depth == DepthMax)
-            _bucket.State.ThrowCorrupt(branch.Id, "the tree goes round in a circle");
+            _bucket.State.ThrowCorrupt(branch.Id, "the B+tree contains a cycle");
         _path[depth] = new Frame(branch, index);
         return _bucket.State.GetPage(branch.Child(index));
     }

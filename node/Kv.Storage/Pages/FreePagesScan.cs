@@ -26,9 +26,9 @@ internal sealed class FreePagesScan
     {
         var page = _state.GetPage(id);
         if (depth > DepthMax || nesting > NestingMax)
-            _state.ThrowCorrupt(id, "the tree goes round in a circle");
+            _state.ThrowCorrupt(id, "the B+tree contains a cycle");
         if (!_free.TryTakeAt(id, page.PageCount))
-            _state.ThrowCorrupt(id, "is in use in two places");
+            _state.ThrowCorrupt(id, "the page is referenced twice");
 
         if (page.IsLeaf)
         {

@@ -50,7 +50,10 @@ internal static class MetaPages
         }
 
         if (!hasFirst && !hasSecond)
-            CorruptDataException.Throw(file.Path, "neither meta page is valid: this is no page file, or a damaged one");
+        {
+            CorruptDataException.Throw(file.Path,
+                "neither meta page is valid: the file is damaged or is not a database file");
+        }
 
         int slot = hasSecond && (!hasFirst || second.TransactionId > first.TransactionId) ? 1 : 0;
         var meta = slot == 1 ? second : first;
@@ -66,22 +69,22 @@ internal static class MetaPages
         {
             CorruptDataException.Throw(
                 place,
-                $"the file has {file.Length} bytes, but {highWater} pages of {meta.PageSize} bytes are in use: it was "
-                + "cut short");
+                $"the file is truncated: it has {file.Length} bytes, but {highWater} pages of {meta.PageSize} bytes "
+                + "are in use");
         }
 
         if (meta.Root.Value < FirstDataPage || meta.Root.Value >= highWater)
         {
             CorruptDataException.Throw(
                 place,
-                $"the root, page {meta.Root}, is not below the high water mark, {highWater}");
+                $"the root page {meta.Root} is out of range (high water mark {highWater})");
         }
 
         if (meta.FreeList != PageId.None && (meta.FreeList.Value < FirstDataPage || meta.FreeList.Value >= highWater))
         {
             CorruptDataException.Throw(
                 place,
-                $"the free list, page {meta.FreeList}, is not below the high water mark, {highWater}");
+                $"the free list page {meta.FreeList} is out of range (high water mark {highWater})");
         }
     }
 

@@ -99,7 +99,7 @@ internal readonly unsafe struct Page
         int low = 0;
         int high = Count - 1;
         if (high < 0)
-            _state.ThrowCorrupt(Id, "a branch without children");
+            _state.ThrowCorrupt(Id, "the branch page has no children");
 
         while (low < high)
         {

@@ -52,7 +52,7 @@ public sealed class ReadTransaction : IDisposable
         if (filled < wanted)
             filled += _file.ReadRaw(offset + filled, destination[filled..]);
         if (filled < wanted)
-            CorruptDataException.Throw($"{State.Path}, offset {offset + filled}", "the file ends too early");
+            CorruptDataException.Throw($"{State.Path}, offset {offset + filled}", "the file is truncated");
         return filled;
     }
 

@@ -24,14 +24,14 @@ internal static unsafe class StoredFreeList
 
         ulong room = (((ulong)PageCount(state) * (ulong)state.Meta.PageSize) - HeaderBytes) / sizeof(ulong);
         if (count > room - first)
-            state.ThrowCorrupt(id, $"a free list of {count} pages does not fit");
+            state.ThrowCorrupt(id, $"the free list claims {count} entries, more than fit in its pages");
 
         ulong last = FirstDataPage - 1;
         for (ulong index = first; index < first + count; index++)
         {
             ulong freePage = *(ulong*)(page + HeaderBytes + (index * sizeof(ulong)));
             if (freePage <= last || freePage >= state.Meta.HighWater)
-                state.ThrowCorrupt(id, $"the free list names page {freePage}, out of order or beyond the end");
+                state.ThrowCorrupt(id, $"page {freePage} in the free list is out of order or out of range");
             add(new PageId(freePage), 1);
             last = freePage;
         }
@@ -95,7 +95,7 @@ internal static unsafe class StoredFreeList
         var id = state.Meta.FreeList;
         byte* page = state.Locate(id);
         if (*(ushort*)(page + FlagsOffset) != FreeListFlag)
-            state.ThrowCorrupt(id, "is not the free list that the meta page says it is");
+            state.ThrowCorrupt(id, "the page should hold the free list, but has another type");
         return page;
     }
 }

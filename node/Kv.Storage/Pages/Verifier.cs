@@ -57,9 +57,9 @@ internal sealed class Verifier
         {
             int count = _file.ReadRaw((long)slot * _state.Meta.PageSize, page);
             if (!Meta.TryRead(page.AsSpan(0, count), out var meta) || meta.PageSize != _state.Meta.PageSize)
-                Report(new PageId((ulong)slot), "is not a valid meta page");
+                Report(new PageId((ulong)slot), "the meta page is invalid");
             else if (BinaryPrimitives.ReadUInt16LittleEndian(page.AsSpan(FlagsOffset)) != MetaFlag)
-                Report(new PageId((ulong)slot), "does not say that it is a meta page");
+                Report(new PageId((ulong)slot), "the page is not flagged as a meta page");
         }
     }
 
@@ -89,9 +89,9 @@ internal sealed class Verifier
         for (ulong page = start.Value; page < start.Value + (ulong)count; page++)
         {
             if (page >= (ulong)_marks.Length)
-                Report(new PageId(page), "is listed as free, beyond the high water mark");
+                Report(new PageId(page), "the page is listed as free, but is beyond the high water mark");
             else if (_marks[page] != Mark.Unknown)
-                Report(new PageId(page), "is listed as free twice");
+                Report(new PageId(page), "the page is listed as free twice");
             else
                 _marks[page] = Mark.Free;
         }
@@ -105,7 +105,7 @@ internal sealed class Verifier
             return;
         if (depth > DepthMax || nesting > NestingMax)
         {
-            Report(id, "the tree is too deep");
+            Report(id, "the B+tree is too deep");
             return;
         }
 
@@ -121,7 +121,7 @@ internal sealed class Verifier
     private void CheckBranch(Page page, PageId id, int depth, int nesting, KeyRange range)
     {
         if (page.Count == 0)
-            Report(id, "is a branch without children");
+            Report(id, "the branch page has no children");
         CheckKeys(page, id, range);
         for (int index = 0; index < page.Count; index++)
         {
@@ -168,7 +168,7 @@ internal sealed class Verifier
             if (key.IsEmpty)
                 Report(id, $"the key of element {index} is empty");
             else if (index > 0 && before.SequenceCompareTo(key) >= 0)
-                Report(id, $"element {index} is not in order: {Show(before)} stands before {Show(key)}");
+                Report(id, $"element {index} is out of order: {Show(before)} comes before {Show(key)}");
             else if (!range.Contains(key))
                 Report(id, $"element {index}, {Show(key)}, belongs under another branch");
             before = key;
@@ -191,7 +191,7 @@ internal sealed class Verifier
         }
 
         if (page.KeyOffset(index) < (ulong)(HeaderBytes + (page.Count * ElementBytes)))
-            Report(id, $"element {index} points into the elements");
+            Report(id, $"the data of element {index} overlaps the element headers");
         if (page.IsLeaf && page.LeafFlags(index) is not (0 or BucketFlag))
             Report(id, $"element {index} has unknown flags {page.LeafFlags(index):x}");
         return true;
@@ -233,11 +233,11 @@ internal sealed class Verifier
             if (_marks[page] == Mark.Reached)
             {
                 isFirst = false;
-                Report(new PageId(page), "is reached in two ways");
+                Report(new PageId(page), "the page is referenced twice");
             }
             else if (_marks[page] == Mark.Free)
             {
-                Report(new PageId(page), "is in use, and listed as free");
+                Report(new PageId(page), "the page is in use, but listed as free");
             }
 
             _marks[page] = Mark.Reached;
@@ -254,7 +254,10 @@ internal sealed class Verifier
             while (page < _marks.Length && _marks[page] == Mark.Unknown)
                 page++;
             if (page > start)
-                Report(new PageId((ulong)start), $"is neither in use nor free, as are {page - start - 1} after it");
+            {
+                Report(new PageId((ulong)start),
+                    $"this page and the {page - start - 1} after it are neither in use nor free");
+            }
         }
     }
 

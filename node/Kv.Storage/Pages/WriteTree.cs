@@ -95,7 +95,7 @@ internal sealed unsafe class WriteTree
         for (int depth = 0; !node.IsLeaf; depth++)
         {
             if (depth == DepthMax)
-                _transaction.State.ThrowCorrupt(node.Page, "the tree goes round in a circle");
+                _transaction.State.ThrowCorrupt(node.Page, "the B+tree contains a cycle");
 
             int index = node.SearchBranch(key);
             if (index > 0)
@@ -168,7 +168,7 @@ internal sealed unsafe class WriteTree
     private void Free(Page page, bool isInline, FoundBucket onBucket, int depth)
     {
         if (depth > DepthMax)
-            _transaction.State.ThrowCorrupt(page.Id, "the tree goes round in a circle");
+            _transaction.State.ThrowCorrupt(page.Id, "the B+tree contains a cycle");
         if (!isInline)
             _transaction.Free(page.Id, page.PageCount);
 
@@ -187,7 +187,7 @@ internal sealed unsafe class WriteTree
         for (int depth = 0; !page.IsLeaf; depth++)
         {
             if (depth == DepthMax)
-                state.ThrowCorrupt(page.Id, "the tree goes round in a circle");
+                state.ThrowCorrupt(page.Id, "the B+tree contains a cycle");
             page = state.GetPage(page.Child(page.SearchBranch(key)));
         }
 

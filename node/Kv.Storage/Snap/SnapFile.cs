@@ -51,8 +51,8 @@ public sealed record SnapFile(ulong Index, ulong Term, LogConfState Members, Rea
 
         fault = (reader.IsMalformed, data.IsEmpty || checksum == 0) switch
         {
-            (true, _) => "it cannot be parsed",
-            (_, true) => "it is empty",
+            (true, _) => "the snapshot file cannot be parsed",
+            (_, true) => "the snapshot file is empty",
             _ => "",
         };
         if (fault.Length > 0)
@@ -61,12 +61,12 @@ public sealed record SnapFile(ulong Index, ulong Term, LogConfState Members, Rea
         uint computed = Crc32C.Compute(data);
         if (checksum != computed)
         {
-            fault = $"its checksum is {checksum:x8}, computed {computed:x8}";
+            fault = $"checksum mismatch: stored {checksum:x8}, computed {computed:x8}";
             return null;
         }
 
         SnapFile? snap = DecodeSnapshot(data);
-        fault = snap is null ? "its content cannot be parsed" : "";
+        fault = snap is null ? "the snapshot's content cannot be parsed" : "";
         return snap;
     }
 

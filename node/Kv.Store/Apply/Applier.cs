@@ -44,7 +44,7 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
         }
         catch (InvalidProtocolBufferException fault)
         {
-            throw DamagedEntry.Of(index, $"it holds no request: {fault.Message}");
+            throw DamagedEntry.Of(index, $"the entry is not a valid request: {fault.Message}");
         }
     }
 

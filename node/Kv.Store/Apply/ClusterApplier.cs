@@ -51,7 +51,7 @@ internal sealed class ClusterApplier(MemberBook members, AlarmBook alarms)
     public KvError ApplyV2(ulong index, ReadOnlySpan<byte> entry)
     {
         if (!V2Change.TryRead(entry, out V2Change? change))
-            throw DamagedEntry.Of(index, "it holds no request");
+            throw DamagedEntry.Of(index, "the entry is not a valid request");
         if (change.Version is { } version)
             SetVersion(index, version);
         if (change.Said is { } said)
@@ -60,7 +60,7 @@ internal sealed class ClusterApplier(MemberBook members, AlarmBook alarms)
     }
 
     private static string RequireVersion(ulong index, string version) =>
-        MemberRows.IsVersion(version) ? version : throw DamagedEntry.Of(index, $"\"{version}\" is no version");
+        MemberRows.IsVersion(version) ? version : throw DamagedEntry.Of(index, $"\"{version}\" is not a valid version");
 
     private void SetVersion(ulong index, string version) => members.SetVersion(RequireVersion(index, version));
 }

@@ -8,5 +8,5 @@ internal static class DamagedEntry
 {
     public static CorruptDataException Of(ulong index, string finding) => new(
         $"log, entry {index}",
-        $"{finding}; restore a snapshot that was taken before it (kv-node snapshot restore)");
+        $"{finding}; restore a snapshot taken before this entry (kv-node snapshot restore)");
 }

@@ -291,7 +291,7 @@ public sealed class AuthBook
     private static void RequireName(IBucketReader from, StoreBucket bucket, ReadOnlySpan<byte> key, ByteString name)
     {
         if (!key.SequenceEqual(name.Span))
-            throw from.Damage(bucket, key, $"\"{name.ToStringUtf8()}\" lies under another name");
+            throw from.Damage(bucket, key, $"\"{name.ToStringUtf8()}\" is stored under the wrong key");
     }
 
     // Anything else could as well be a flipped bit of 1, and must not turn authentication off.
@@ -299,12 +299,13 @@ public sealed class AuthBook
     {
         [0] => false,
         [1] => true,
-        _ => throw from.Damage(StoreBucket.Auth, EnabledKey, $"neither 0 nor 1: {Convert.ToHexStringLower(value)}"),
+        _ => throw from.Damage(StoreBucket.Auth, EnabledKey,
+            $"expected 0 or 1, found {Convert.ToHexStringLower(value)}"),
     };
 
     private static ulong ReadRevision(IBucketReader from, byte[] value) => value.Length == sizeof(ulong)
         ? BinaryPrimitives.ReadUInt64BigEndian(value)
-        : throw from.Damage(StoreBucket.Auth, RevisionKey, $"a number takes 8 bytes, not {value.Length}");
+        : throw from.Damage(StoreBucket.Auth, RevisionKey, $"expected an 8-byte number, found {value.Length} bytes");
 
     private void Store(User user)
     {

@@ -34,7 +34,7 @@ public static class DamagedRow
         }
         catch (InvalidProtocolBufferException fault)
         {
-            throw from.Damage(bucket, key, $"it holds no {typeof(T).Name}: {fault.Message}");
+            throw from.Damage(bucket, key, $"the value is not a valid {typeof(T).Name}: {fault.Message}");
         }
     }
 

@@ -40,6 +40,6 @@ internal sealed class PagesReader(ReadTransaction read) : IBucketReader
             return 0;
         return value.Length == sizeof(ulong)
             ? BinaryPrimitives.ReadUInt64BigEndian(value)
-            : throw this.Damage(StoreBucket.Meta, key, $"a number takes 8 bytes, not {value.Length}");
+            : throw this.Damage(StoreBucket.Meta, key, $"expected an 8-byte number, found {value.Length} bytes");
     }
 }

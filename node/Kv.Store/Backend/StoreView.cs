@@ -33,7 +33,7 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
         Span<byte> key = stackalloc byte[Revision.EncodedBytes];
         revision.Encode(key, isDelete: false);
         if (!pages.Keys.TryGet(key, ref finger, out ReadOnlySpan<byte> value))
-            throw Damage(key, $"there is no row for revision {revision}, which the index has");
+            throw Damage(key, $"revision {revision} is in the index, but missing from the database file");
         return new ValueSlice(value);
     }
 

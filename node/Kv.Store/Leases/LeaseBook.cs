@@ -173,9 +173,9 @@ public sealed class LeaseBook : ILeaseAttachments
     {
         Leasepb.Lease stored = DamagedRow.Parse(Leasepb.Lease.Parser, value, from, StoreBucket.Lease, key);
         if (key.Length != sizeof(long) || BinaryPrimitives.ReadInt64BigEndian(key) != stored.ID)
-            throw from.Damage(StoreBucket.Lease, key, $"lease {stored.ID:x} lies under another id");
+            throw from.Damage(StoreBucket.Lease, key, $"lease {stored.ID:x} is stored under the wrong key");
         if (Math.Max(stored.TTL, stored.RemainingTTL) > TtlMax)
-            throw from.Damage(StoreBucket.Lease, key, $"lease {stored.ID:x} would live longer than any may");
+            throw from.Damage(StoreBucket.Lease, key, $"the TTL of lease {stored.ID:x} exceeds the maximum");
         return stored;
     }
 }

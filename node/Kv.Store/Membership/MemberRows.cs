@@ -26,7 +26,7 @@ internal static class MemberRows
         {
             ClusterMember member = Decode(from, key, value);
             if (ReadId(from, StoreBucket.Members, key) != member.Id)
-                throw from.Damage(StoreBucket.Members, key, $"member {member.Id:x} lies under another id");
+                throw from.Damage(StoreBucket.Members, key, $"member {member.Id:x} is stored under the wrong key");
             members.Add(member);
         });
         return [.. members.OrderBy(member => member.Id)];
@@ -48,7 +48,7 @@ internal static class MemberRows
         string version = Encoding.UTF8.GetString(stored);
         return IsVersion(version)
             ? version
-            : throw from.Damage(StoreBucket.Cluster, VersionKey, $"\"{version}\" is no version");
+            : throw from.Damage(StoreBucket.Cluster, VersionKey, $"\"{version}\" is not a valid version");
     }
 
     /// <summary>The version that a downgrade leads to; null if none is under way.</summary>
@@ -62,12 +62,13 @@ internal static class MemberRows
                 MemberJson.TryGet(root, "enabled", out JsonElement enabled) && enabled.GetBoolean(),
                 MemberJson.TryGet(root, "target-version", out JsonElement version) ? version.GetString()! : ""));
             if (isEnabled && !IsVersion(target))
-                throw from.Damage(StoreBucket.Cluster, DowngradeKey, $"\"{target}\" is no version");
+                throw from.Damage(StoreBucket.Cluster, DowngradeKey, $"\"{target}\" is not a valid version");
             return isEnabled ? target : null;
         }
         catch (JsonException fault)
         {
-            throw from.Damage(StoreBucket.Cluster, DowngradeKey, $"it tells of no downgrade: {fault.Message}");
+            throw from.Damage(StoreBucket.Cluster, DowngradeKey,
+                $"the value is not a valid downgrade record: {fault.Message}");
         }
     }
 
@@ -85,13 +86,13 @@ internal static class MemberRows
         }
         catch (JsonException fault)
         {
-            throw from.Damage(StoreBucket.Members, key, $"it holds no member: {fault.Message}");
+            throw from.Damage(StoreBucket.Members, key, $"the value is not a valid member: {fault.Message}");
         }
     }
 
     private static ulong ReadId(IBucketReader from, StoreBucket bucket, ReadOnlySpan<byte> key)
     {
         _ = ulong.TryParse(key, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id);
-        return key.SequenceEqual(KeyOf(id)) ? id : throw from.Damage(bucket, key, "the key is no id of a member");
+        return key.SequenceEqual(KeyOf(id)) ? id : throw from.Damage(bucket, key, "the key is not a valid member ID");
     }
 }

@@ -55,7 +55,7 @@ internal struct RowCursor
             return false;
 
         if (!Revision.TryDecode(_pages.Key, out Revision revision, out bool isDelete))
-            throw _view.Damage(_pages.Key, "the key is no revision");
+            throw _view.Damage(_pages.Key, "the key is not a valid revision");
         Revision = revision;
         IsDelete = isDelete;
         Value = new ValueSlice(_pages.Value);

@@ -30,7 +30,7 @@ internal sealed class RowGroup
     public static ReadOnlySpan<byte> KeyOf(StoreView view, ValueSlice row, Revision revision)
     {
         if (!KeyValueView.TryRead(view.Read(row), out KeyValueView keyValue))
-            throw view.Damage(revision, isDelete: false, "the value is no KeyValue");
+            throw view.Damage(revision, isDelete: false, "the value is not a valid KeyValue");
         return keyValue.Key;
     }
 }

@@ -27,7 +27,7 @@ internal static class StoreRestore
         {
             last = cursor.Revision.Main;
             if (!KeyValueView.TryRead(view.Read(cursor.Value), out KeyValueView row))
-                throw view.Damage(cursor.Revision, cursor.IsDelete, "the value is no KeyValue");
+                throw view.Damage(cursor.Revision, cursor.IsDelete, "the value is not a valid KeyValue");
 
             if (cursor.IsDelete)
                 index.RestoreDelete(row.Key, cursor.Revision);
@@ -54,7 +54,7 @@ internal static class StoreRestore
         if (!buckets.TryGet(StoreBucket.Meta, key, out byte[] value))
             return -1;
         if (!Revision.TryDecode(value, out Revision revision, out _))
-            throw buckets.Damage(StoreBucket.Meta, key, "the value is no revision");
+            throw buckets.Damage(StoreBucket.Meta, key, "the value is not a valid revision");
         return revision.Main;
     }
 }

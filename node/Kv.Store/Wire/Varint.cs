@@ -39,6 +39,6 @@ public static class Varint
                 return index + 1;
         }
 
-        throw new ArgumentException("A number of more than ten bytes.", nameof(source));
+        throw new ArgumentException("A varint is longer than ten bytes.", nameof(source));
     }
 }

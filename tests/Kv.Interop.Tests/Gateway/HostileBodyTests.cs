@@ -10,7 +10,7 @@ namespace Kv.Interop.Tests.Gateway;
 /// <summary>Bodies that nobody sends who means well: each gets its status, and the node stays.</summary>
 public sealed class HostileBodyTests
 {
-    private const string Surprise = "threw what it should not have"; // what the node says of faults of its own
+    private const string Surprise = "unexpected exception while handling"; // what the node says of faults of its own
     private const int Rounds = 2000;
 
     [Fact]

@@ -22,7 +22,7 @@ public sealed class HostileClientTests
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
     /// <summary>What our node says when something happened that nobody has thought of.</summary>
-    private static readonly string[] Alarming = ["threw what it should not have", "the node cannot go on"];
+    private static readonly string[] Alarming = ["unexpected exception while handling", "stopping after a fatal error"];
 
     [Theory]
     [Seeds(1)]

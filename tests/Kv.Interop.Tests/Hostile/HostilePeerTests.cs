@@ -17,7 +17,7 @@ public sealed class HostilePeerTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     /// <summary>What our node says when something happened that nobody has thought of.</summary>
-    private static readonly string[] Alarming = ["what it should not have", "the node cannot go on"];
+    private static readonly string[] Alarming = ["unexpected exception while", "stopping after a fatal error"];
 
     [Fact]
     public async Task Nobody_is_ended_by_what_is_posted_in_the_name_of_another()

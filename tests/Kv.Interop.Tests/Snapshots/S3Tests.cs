@@ -136,7 +136,7 @@ public sealed class S3Tests(ITestOutputHelper output)
 
         foreach (ProgramRun run in (ProgramRun[])[unknown, missing, lost, anonymous])
             output.WriteLine(run.ToString());
-        Assert.StartsWith($"Error: could not look for {Url}: ", unknown.Errors, StringComparison.Ordinal);
+        Assert.StartsWith($"Error: could not look up {Url}: ", unknown.Errors, StringComparison.Ordinal);
         Assert.StartsWith("Error: could not ", missing.Errors, StringComparison.Ordinal);
         Assert.Contains("s3://nowhere/nightly.db", missing.Errors, StringComparison.Ordinal);
         Assert.Contains($"{Url}: no such object", lost.Errors, StringComparison.Ordinal);

@@ -106,7 +106,7 @@ public sealed class ExportTests
         for (int put = 0; put < Puts; put++)
             await TracedNode.PutAsync(node);
 
-        Assert.True(await node.SaysAsync("telemetry was lost", LineMax), node.Output);
+        Assert.True(await node.SaysAsync("dropped telemetry", LineMax), node.Output);
         Assert.Equal(Puts, await Processes.Metrics.ReadAsync(node.Url, "etcd_mvcc_put_total"));
         await node.StopAsync(); // fails if that takes long
         Assert.Contains("closed etcd server", node.Output);

@@ -99,7 +99,7 @@ public sealed class OldRequestTests : IDisposable
         CorruptDataException damage =
             Assert.Throws<CorruptDataException>(() => _world.ApplyEntry(Convert.FromHexString(entry)));
         Assert.Equal($"log, entry {_world.Index}", damage.Place);
-        Assert.StartsWith("it holds no request", damage.Finding, StringComparison.Ordinal);
+        Assert.StartsWith("the entry is not a valid request", damage.Finding, StringComparison.Ordinal);
     }
 
     [Theory]

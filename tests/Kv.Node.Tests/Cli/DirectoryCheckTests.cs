@@ -31,7 +31,7 @@ public sealed class DirectoryCheckTests
     [InlineData("db-truncated", "member/snap/db", "")]
     [InlineData("wal-flip-entry", "member/wal/", "")]
     [InlineData("wal-flip-length", "member/wal/", "")]
-    [InlineData("wal-missing", "member/wal", "no log here")]
+    [InlineData("wal-missing", "member/wal", "the WAL is missing")]
     [InlineData("wal-zero-middle-sector", "member/wal/", "")]
     public void Damage_is_found_and_placed(string injury, string place, string finding)
     {
@@ -59,7 +59,7 @@ public sealed class DirectoryCheckTests
         (int exit, string output, _) = NodeCommandsTests.Run("check", "--data-dir", data);
 
         Assert.Equal(1, exit);
-        Assert.Contains("but the page file has taken in entry", output);
+        Assert.Contains("but the database file contains entries up to", output);
         Assert.Contains("kv-node snapshot restore", output);
     }
 

@@ -25,7 +25,7 @@ public sealed class DirectoryCopyTests
 
         File.AppendAllText(Path.Combine(data, files[0]), "more");
         Assert.Equal(
-            (0, "", $"{copy} is there already: nothing to copy\n"),
+            (0, "", $"{copy} already exists: nothing to copy\n"),
             NodeCommandsTests.Run("copy", "--data-dir", data, "--to", copy));
         Assert.NotEqual(
             new FileInfo(Path.Combine(data, files[0])).Length, new FileInfo(Path.Combine(copy, files[0])).Length);
@@ -42,7 +42,8 @@ public sealed class DirectoryCopyTests
             NodeCommandsTests.Run("copy", "--data-dir", data, "--to", directory["copy"]));
         Directory.CreateDirectory(Path.Combine(data, "member"));
         Assert.Equal(
-            (1, "", $"Error: {data}/in is inside of {data}\n"),
+            (1, "",
+                $"Error: the target {data}/in is inside the data directory {data}; choose a directory outside it\n"),
             NodeCommandsTests.Run("copy", "--data-dir", data, "--to", Path.Combine(data, "in")));
     }
 
@@ -55,7 +56,7 @@ public sealed class DirectoryCopyTests
         var refused = Assert.Throws<CommandFailedException>(
             () => new DirectoryCopy(disk, _ => 100).Run("/volume/data", "/volume/kept"));
 
-        Assert.StartsWith("not enough room in /volume: 9.0 kB are needed, 100 B are free", refused.Message);
+        Assert.StartsWith("not enough disk space in /volume: 9.0 kB needed, 100 B free", refused.Message);
         Assert.Equal(["data"], disk.List("/volume"));
     }
 

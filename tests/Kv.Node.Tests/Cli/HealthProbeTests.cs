@@ -41,7 +41,7 @@ public sealed class HealthProbeTests
         var error = new StringWriter();
 
         Assert.Equal(2, await HealthProbe.RunAsync(url, TextWriter.Null, error));
-        Assert.Contains("is no address", error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("expected an http or https URL", error.ToString(), StringComparison.Ordinal);
     }
 
     private static HttpListener Listen(out string url)

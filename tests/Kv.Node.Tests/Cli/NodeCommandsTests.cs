@@ -121,7 +121,8 @@ public sealed class NodeCommandsTests
         Assert.Equal(1, Failure("snapshot", "status").Exit);
         Assert.Equal(1, Failure("snapshot", "status", "a", "b").Exit);
         Assert.Equal(1, Failure("check", "--data-dir", "/nowhere", "--nope").Exit);
-        Assert.Equal((1, "Error: there is no data in /nowhere\n"), Failure("check", "--data-dir", "/nowhere"));
+        Assert.Equal((1,
+            "Error: no member data found in /nowhere; check --data-dir\n"), Failure("check", "--data-dir", "/nowhere"));
     }
 
     [Theory]

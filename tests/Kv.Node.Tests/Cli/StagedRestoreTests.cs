@@ -46,7 +46,7 @@ public sealed class StagedRestoreTests
 
         (int exit, _, string error) = Restore(directory[Older], data);
 
-        Assert.Equal((0, $"{data} is there already: nothing to restore\n"), (exit, error));
+        Assert.Equal((0, $"{data} already exists: nothing to restore\n"), (exit, error));
         Assert.Equal(before, File.ReadAllBytes(Path.Combine(data, "member/snap/db")));
     }
 
@@ -81,11 +81,12 @@ public sealed class StagedRestoreTests
         using TempDirectory directory = new();
         File.WriteAllText(directory[Older], "Dear reader,");
 
-        MustRefuse(directory, $"Error: {UrlOf(directory[Older])} is no snapshot: 12 bytes");
+        MustRefuse(directory,
+            $"Error: {UrlOf(directory[Older])} is truncated or is not a snapshot: its size (12 bytes)");
         File.Delete(directory[Older]);
         MustRefuse(directory, "Error: ");
         Assert.Equal(
-            (1, "", "Error: give the snapshot either as a file name or as --from URL\n"),
+            (1, "", "Error: specify the snapshot either as a file name or with --from URL\n"),
             NodeCommandsTests.Run("snapshot", "restore", "--data-dir", directory["data"]));
     }
 
@@ -101,7 +102,7 @@ public sealed class StagedRestoreTests
             directory[Older], directory["data"], "--data-marker", directory["marker"]);
 
         Assert.Equal(1, exit);
-        Assert.Contains("says that it had some", error, StringComparison.Ordinal);
+        Assert.Contains("shows that it had data", error, StringComparison.Ordinal);
         Assert.False(Directory.Exists(directory["data"]));
     }
 
@@ -153,7 +154,7 @@ public sealed class StagedRestoreTests
             () => RestoreAsync(disk, snapshot, freeBytes: 1_000_000));
 
         Assert.Matches(
-            "^not enough room in /volume: 1[0-9]+ MB are needed, 1.0 MB are free; make the volume larger",
+            "^not enough disk space in /volume: 1[0-9]+ MB needed, 1.0 MB free; expand the volume",
             refused.Message);
         Assert.False(disk.DirectoryExists("/volume/data"));
         Assert.True(await RestoreAsync(disk, snapshot));

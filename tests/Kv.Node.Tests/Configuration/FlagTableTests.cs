@@ -5,7 +5,7 @@ namespace Kv.Node.Tests.Configuration;
 
 public sealed class FlagTableTests
 {
-    private const string Begin = "<!-- flags: made by FlagTable.ToMarkdown, KV_REWRITE=1 writes it anew -->\n";
+    private const string Begin = "<!-- flags: generated from FlagList.cs; run FlagTableTests with KV_REWRITE=1 -->\n";
     private const string End = "<!-- end of flags -->\n";
 
     /// <summary>etcd's flags, as its documents list them.</summary>
@@ -20,7 +20,7 @@ public sealed class FlagTableTests
     [Fact]
     public void The_document_shows_the_table()
     {
-        string path = Path.Combine(SourceFolder(), "../../../node/FLAGS.md");
+        string path = Path.Combine(SourceFolder(), "../../../docs/flags.md");
         string text = File.ReadAllText(path);
         int begin = text.IndexOf(Begin, StringComparison.Ordinal) + Begin.Length;
         int end = text.IndexOf(End, StringComparison.Ordinal);

@@ -13,12 +13,12 @@ public sealed class DamageTests
     private static readonly PageFileOptions Options = new() { PageSize = PageSize, GrowBytes = 0 };
 
     [Theory]
-    [InlineData("a leaf is no leaf", 8, 0x42, "is neither leaf nor branch")]
-    [InlineData("another page lies here", 0, 0x77, "page 119 lies here")]
+    [InlineData("a leaf is no leaf", 8, 0x42, "the page is neither a leaf nor a branch")]
+    [InlineData("another page lies here", 0, 0x77, "has the wrong ID 119")]
     [InlineData("too many elements", 11, 0x10, "the elements do not fit")]
-    [InlineData("reaches too far", 14, 0x01, "reaches past the high water mark")]
+    [InlineData("reaches too far", 14, 0x01, "extends past the high water mark")]
     [InlineData("a wild position", 16 + 7, 0x40, "element 0 points outside the page")]
-    [InlineData("into the elements", 16 + 4, 0x10, "element 0 points into the elements")]
+    [InlineData("into the elements", 16 + 4, 0x10, "element 0 overlaps the element headers")]
     [InlineData("a wild key length", 16 + 9, 0x70, "element 0 points outside the page")]
     [InlineData("a wild value length", 16 + 15, 0x7f, "element 0 points outside the page")]
     [InlineData("unknown flags", 16 + 1, 0x80, "element 0 has unknown flags 8000")]
@@ -40,7 +40,7 @@ public sealed class DamageTests
         var leaf = Pages(disk, isLeaf: true)[3];
         int key = KeyOffset(disk, leaf, element: 1);
         Poke(disk, leaf, key + 7, 0);
-        AssertFound(disk, leaf, "element 1 is not in order", "a smaller key");
+        AssertFound(disk, leaf, "element 1 is out of order", "a smaller key");
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class DamageTests
             Poke(disk, branch, 16 + 16 + 8 + index, first[index]);
 
         Assert.Contains(new PageId(BinaryPrimitives.ReadUInt64LittleEndian(first)), leaves);
-        AssertFound(disk, new PageId(BinaryPrimitives.ReadUInt64LittleEndian(first)), "reached in two ways", "twice");
+        AssertFound(disk, new PageId(BinaryPrimitives.ReadUInt64LittleEndian(first)), "referenced twice", "twice");
         AssertFound(disk, new PageId(BinaryPrimitives.ReadUInt64LittleEndian(lost)), "neither in use nor free", "lost");
     }
 
@@ -80,7 +80,7 @@ public sealed class DamageTests
         Poke(disk, branch, 16 + 8, (byte)branch.Value);
         for (int index = 1; index < 8; index++)
             Poke(disk, branch, 16 + 8 + index, (byte)(branch.Value >> (8 * index)));
-        AssertFound(disk, branch, "reached in two ways", "circle");
+        AssertFound(disk, branch, "referenced twice", "circle");
 
         using var file = PageFile.Open(disk, TestFiles.Path, Options with { ReadOnly = true });
         using var read = file.BeginRead();

@@ -73,12 +73,12 @@ public sealed class EtcdFileTests
 
     [Theory]
     [InlineData("3.5.30-damaged-db-flip-element-pos", "page 34", "element 0 points outside the page")]
-    [InlineData("3.5.30-damaged-db-flip-page-flags", "page 34", "is neither leaf nor branch: flags 42")]
+    [InlineData("3.5.30-damaged-db-flip-page-flags", "page 34", "the page is neither a leaf nor a branch: flags 42")]
     [InlineData("3.7.1-damaged-db-flip-element-pos", "page 4", "element 0 points outside the page")]
-    [InlineData("3.7.1-damaged-db-flip-page-flags", "page 4", "is neither leaf nor branch: flags 42")]
+    [InlineData("3.7.1-damaged-db-flip-page-flags", "page 4", "the page is neither a leaf nor a branch: flags 42")]
     [InlineData("3.7.1-damaged-db-meta-both", "db", "neither meta page is valid")]
-    [InlineData("3.7.1-damaged-db-truncated", "page 1", "it was cut short")]
-    [InlineData("3.5.30-damaged-db-truncated", "page 0", "it was cut short")]
+    [InlineData("3.7.1-damaged-db-truncated", "page 1", "the file is truncated")]
+    [InlineData("3.5.30-damaged-db-truncated", "page 0", "the file is truncated")]
     public void Says_what_is_damaged(string name, string place, string finding)
     {
         using var directory = Fixture.Unpack(name);

@@ -79,7 +79,7 @@ public sealed class FaultyPeerTests
                 time.Advance(TimeSpan.FromMilliseconds(100));
                 return peer.Streams >= 4;
             },
-            "dialled again");
+            "reconnected");
     }
 
     [Theory]

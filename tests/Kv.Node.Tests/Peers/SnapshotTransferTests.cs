@@ -116,7 +116,7 @@ public sealed class SnapshotTransferTests
     [InlineData("FFFFFFFFFFFFFFFF", 400, "failed to decode raft message (rafthttp: error limit exceeded)")]
     [InlineData("0000000020000001", 400, "failed to decode raft message (rafthttp: error limit exceeded)")]
     [InlineData("0000000000000002FFFF", 400, "failed to decode raft message (proto")]
-    [InlineData("00000000000000020807", 400, "failed to decode raft message (no snapshot")]
+    [InlineData("00000000000000020807", 400, "failed to decode raft message (the message has no snapshot")]
     [InlineData("00000000000000020808", 400, "wrong raft message type")]
     public async Task What_is_no_snapshot_is_refused(string hex, int status, string text)
     {

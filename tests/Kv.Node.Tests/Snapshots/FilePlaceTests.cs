@@ -64,7 +64,7 @@ public sealed class FilePlaceTests : IDisposable
             () => PutAsync(place, new byte[Content.Length], "me"));
         await place.DeleteAsync("me", CancellationToken.None);
 
-        Assert.Contains(hasLabel ? "belongs to other" : "has no label", said.Message, StringComparison.Ordinal);
+        Assert.Contains(hasLabel ? "belongs to other" : "has no owner label", said.Message, StringComparison.Ordinal);
         Assert.Equal(Content, await File.ReadAllBytesAsync(File1));
     }
 

@@ -83,7 +83,7 @@ public sealed class SnapshotTakeTests : IAsyncLifetime
 
         Assert.Equal(1, exit);
         Assert.Contains("is 4990 entries behind", error, StringComparison.Ordinal);
-        Assert.Contains("has the alarm CORRUPT", error, StringComparison.Ordinal);
+        Assert.Contains("has an active CORRUPT alarm", error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public sealed class SnapshotTakeTests : IAsyncLifetime
         (int exit, _, string error) = Take("me");
 
         Assert.Equal(1, exit);
-        Assert.Contains("one of them is damaged", error, StringComparison.Ordinal);
+        Assert.Contains("either the snapshot or that member is damaged", error, StringComparison.Ordinal);
         Assert.False(File.Exists(Target));
     }
 
@@ -131,7 +131,7 @@ public sealed class SnapshotTakeTests : IAsyncLifetime
 
         Assert.Equal(1, exit);
         Assert.Equal(5, _member.SnapshotCount + _other.SnapshotCount);
-        Assert.Contains("can be compared with no member's", error, StringComparison.Ordinal);
+        Assert.Contains("no member returned a comparable hash", error, StringComparison.Ordinal);
         Assert.False(File.Exists(Target));
     }
 
@@ -164,7 +164,9 @@ public sealed class SnapshotTakeTests : IAsyncLifetime
         (int exit, _, string error) = NodeCommandsTests.Run(
             "snapshot", "take", "--endpoints", "http://127.0.0.1:1", "--to", $"file://{Target}", "--owner", "me");
 
-        Assert.Equal((1, "Error: no member answers at http://127.0.0.1:1/\n"), (exit, error));
+        Assert.Equal((1,
+            "Error: no member responded at http://127.0.0.1:1/; check the endpoints and the TLS "
+            + "settings\n"), (exit, error));
     }
 
     public async ValueTask InitializeAsync()

@@ -87,20 +87,22 @@ public sealed class OtelVariablesTests
     }
 
     [Theory]
-    [InlineData("OTEL_TRACES_EXPORTER=zipkin", "OTEL_TRACES_EXPORTER: there is no exporter \"zipkin\"")]
+    [InlineData("OTEL_TRACES_EXPORTER=zipkin", "OTEL_TRACES_EXPORTER: the exporter \"zipkin\" is not supported")]
     [InlineData("OTEL_SDK_DISABLED=yes", "OTEL_SDK_DISABLED must be true or false")]
-    [InlineData("OTEL_EXPORTER_OTLP_ENDPOINT=secret:4317", "OTEL_EXPORTER_OTLP_ENDPOINT must be a URL")]
+    [InlineData("OTEL_EXPORTER_OTLP_ENDPOINT=secret:4317", "OTEL_EXPORTER_OTLP_ENDPOINT must be an http or https URL")]
     [InlineData("OTEL_EXPORTER_OTLP_PROTOCOL=http/json", "OTEL_EXPORTER_OTLP_PROTOCOL: \"http/json\" is not supported")]
-    [InlineData("OTEL_EXPORTER_OTLP_HEADERS=secret", "OTEL_EXPORTER_OTLP_HEADERS: number 1 is not of the form")]
-    [InlineData("OTEL_EXPORTER_OTLP_HEADERS=a=secret%2C", "OTEL_EXPORTER_OTLP_HEADERS: number 1 cannot be a header")]
-    [InlineData("OTEL_EXPORTER_OTLP_HEADERS=a=b,@=c", "OTEL_EXPORTER_OTLP_HEADERS: number 2 cannot be a header")]
-    [InlineData("OTEL_RESOURCE_ATTRIBUTES=a=b,secret", "OTEL_RESOURCE_ATTRIBUTES: number 2 is not of the form")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS=secret", "OTEL_EXPORTER_OTLP_HEADERS: item 1 is not of the form")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS=a=secret%2C",
+        "OTEL_EXPORTER_OTLP_HEADERS: item 1 is not a valid HTTP header")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS=a=b,@=c", "OTEL_EXPORTER_OTLP_HEADERS: item 2 is not a valid HTTP header")]
+    [InlineData("OTEL_RESOURCE_ATTRIBUTES=a=b,secret", "OTEL_RESOURCE_ATTRIBUTES: item 2 is not of the form")]
     [InlineData("OTEL_TRACES_SAMPLER=jaeger_remote", "OTEL_TRACES_SAMPLER: \"jaeger_remote\" is not supported")]
     [InlineData("OTEL_TRACES_SAMPLER=traceidratio OTEL_TRACES_SAMPLER_ARG=2", "OTEL_TRACES_SAMPLER_ARG must be")]
     [InlineData("OTEL_METRIC_EXPORT_INTERVAL=0", "OTEL_METRIC_EXPORT_INTERVAL must be a whole number")]
     [InlineData("OTEL_EXPORTER_OTLP_TIMEOUT=10s", "OTEL_EXPORTER_OTLP_TIMEOUT must be a whole number")]
     [InlineData("OTEL_BSP_MAX_EXPORT_BATCH_SIZE=4096", "must not be more than OTEL_BSP_MAX_QUEUE_SIZE")]
-    [InlineData("OTEL_EXPORTER_OTLP_CERTIFICATE=/nowhere/ca.crt", "OTEL_EXPORTER_OTLP_CERTIFICATE: there is no file")]
+    [InlineData("OTEL_EXPORTER_OTLP_CERTIFICATE=/nowhere/ca.crt",
+        "OTEL_EXPORTER_OTLP_CERTIFICATE: the file /nowhere/ca.crt does not exist")]
     public void What_makes_no_sense_is_told_by_the_name_of_its_variable(string variables, string fault)
     {
         var faults = new List<string>();

@@ -54,7 +54,7 @@ public sealed class TelemetryConfigurationTests
             ["--announced-version=x"],
             new() { ["OTEL_EXPORTER_OTLP_ENDPOINT"] = "nowhere", ["OTEL_TRACES_SAMPLER"] = "mine" }));
 
-        Assert.Contains("3 things are wrong", refused.Error);
+        Assert.Contains("(3 errors)", refused.Error);
         Assert.Contains("OTEL_TRACES_SAMPLER: \"mine\" is not supported", refused.Error);
     }
 

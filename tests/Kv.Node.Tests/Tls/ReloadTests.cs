@@ -8,7 +8,7 @@ namespace Kv.Node.Tests.Tls;
 /// <summary>Certificates are replaced while the server runs.</summary>
 public sealed class ReloadTests
 {
-    private const string Complaint = "Error: certificate files have changed to what cannot be used";
+    private const string Complaint = "Error: failed to reload changed certificate files";
 
     [Fact]
     public async Task New_connections_see_the_new_certificate_and_old_ones_go_on()
@@ -23,7 +23,7 @@ public sealed class ReloadTests
         server.LetTimePass();
         Assert.Equal("CN=new", await server.ShownAsync());
         await EchoesAsync(talk, 2);
-        Assert.Single(server.Log.Lines, line => line.Contains("read certificate files again", default));
+        Assert.Single(server.Log.Lines, line => line.Contains("reloaded changed certificate files", default));
     }
 
     [Fact]

@@ -94,7 +94,7 @@ public sealed class SecuredPortTests
         using HttpResponseMessage response = await http.GetAsync($"http://127.0.0.1:{server.Notes.Port}/health");
 
         Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
-        Assert.Equal("This port speaks TLS: use https.\n", await response.Content.ReadAsStringAsync());
+        Assert.Equal("This port requires TLS: use https.\n", await response.Content.ReadAsStringAsync());
         Assert.Contains("first record does not look like a TLS handshake", server.Log.Lines[^1]);
 
         using Socket http2 = RawHttp2.Connect(server.Notes.Port);

@@ -107,19 +107,20 @@ public sealed class FixtureLogTests
         { "3.5.30-damaged-wal-torn-length", 206, "" },
         { "3.5.30-damaged-wal-torn-tail", 205, "" },
         { "3.5.30-damaged-wal-zero-tail-sector", 199, "" },
-        { "3.5.30-damaged-wal-flip-entry", 0, "offset 111848: checksum is" },
-        { "3.5.30-damaged-wal-flip-length", 0, "offset 111848: this is no record" },
-        { "3.5.30-damaged-wal-flip-last-entry", 0, "offset 123104: checksum is" },
+        { "3.5.30-damaged-wal-flip-entry", 0, "offset 111848: checksum mismatch" },
+        { "3.5.30-damaged-wal-flip-length", 0, "offset 111848: the record is malformed" },
+        { "3.5.30-damaged-wal-flip-last-entry", 0, "offset 123104: checksum mismatch" },
         { "3.5.30-damaged-wal-zero-middle-sector", 0, "the last good entry is 119" },
-        { "3.5.30-damaged-wal-missing", 0, "there is no log here" },
+        { "3.5.30-damaged-wal-missing", 0, "the WAL is missing" },
         { "3.7.1-damaged-wal-torn-length", 205, "" },
         { "3.7.1-damaged-wal-torn-tail", 205, "" },
         { "3.7.1-damaged-wal-zero-tail-sector", 203, "" },
-        { "3.7.1-damaged-wal-flip-entry", 0, "offset 111600: checksum is bbab9589, computed 3489f45a" },
-        { "3.7.1-damaged-wal-flip-length", 0, "offset 111600: this is no record" },
-        { "3.7.1-damaged-wal-flip-last-entry", 0, "offset 122568: checksum is 4763e2c2, computed c8418311" },
+        { "3.7.1-damaged-wal-flip-entry", 0, "offset 111600: checksum mismatch: stored bbab9589, computed 3489f45a" },
+        { "3.7.1-damaged-wal-flip-length", 0, "offset 111600: the record is malformed" },
+        { "3.7.1-damaged-wal-flip-last-entry", 0,
+            "offset 122568: checksum mismatch: stored 4763e2c2, computed c8418311" },
         { "3.7.1-damaged-wal-zero-middle-sector", 0, "the last good entry is 111" },
-        { "3.7.1-damaged-wal-missing", 0, "there is no log here" },
+        { "3.7.1-damaged-wal-missing", 0, "the WAL is missing" },
     };
 
     [Theory]
@@ -133,7 +134,7 @@ public sealed class FixtureLogTests
             CorruptDataException failure = Assert.Throws<CorruptDataException>(
                 () => LogWriter.Open(Disk, wal, default, new LogOptions(), out _));
             Assert.Contains(refusal, failure.Message, Ordinal);
-            Assert.Contains("remove this member and add it again", failure.Message, Ordinal);
+            Assert.Contains("remove this member from the cluster and add it again", failure.Message, Ordinal);
             return;
         }
 
@@ -161,7 +162,7 @@ public sealed class FixtureLogTests
         string segment = Directory.GetFiles(wal, "*.wal").Single();
         File.WriteAllBytes(segment, new byte[length]);
         CorruptDataException failure = Assert.Throws<CorruptDataException>(() => LogReader.Read(Disk, wal, default));
-        Assert.Contains("the log was emptied", failure.Message, Ordinal);
+        Assert.Contains("the WAL was emptied", failure.Message, Ordinal);
         Assert.Contains(segment, failure.Message, Ordinal);
     }
 
@@ -181,7 +182,7 @@ public sealed class FixtureLogTests
         using (var middle = new FileStream(segments[1], FileMode.Open))
             middle.SetLength(middle.Length - 4096);
         CorruptDataException cut = Assert.Throws<CorruptDataException>(() => LogReader.Read(Disk, wal, default));
-        Assert.Contains("later segments follow", cut.Message, Ordinal);
+        Assert.Contains("later segments exist", cut.Message, Ordinal);
 
         File.Delete(segments[0]);
         CorruptDataException head = Assert.Throws<CorruptDataException>(() => LogReader.Read(Disk, wal, default));

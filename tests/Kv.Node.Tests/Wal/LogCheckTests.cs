@@ -22,10 +22,10 @@ public sealed class LogCheckTests
     }
 
     [Theory]
-    [InlineData("3.5.30-damaged-wal-missing", true, "there is no log here")]
+    [InlineData("3.5.30-damaged-wal-missing", true, "the WAL is missing")]
     [InlineData("3.5.30-damaged-wal-flip-entry", true, "0000000000000000-0000000000000000.wal at offset 111848")]
     [InlineData("3.5.30-damaged-wal-zero-middle-sector", true, "at offset 113616: checksum")]
-    [InlineData("3.5.30-damaged-wal-torn-tail", false, "at offset 123104: the last write before a crash is torn")]
+    [InlineData("3.5.30-damaged-wal-torn-tail", false, "at offset 123104: a crash left the last write incomplete")]
     public void Damage_is_told_with_its_place(string archive, bool isDamage, string told)
     {
         using TempDirectory unpacked = Fixture.Unpack(archive);
@@ -58,16 +58,16 @@ public sealed class LogCheckTests
         using TempDirectory unpacked = Fixture.Unpack("3.5.30-damaged-snap-flip-newest");
         LogFinding snap = Assert.Single(LogCheck.RunSnaps(Disk, unpacked["m1.etcd/member/snap"]));
         Assert.False(snap.IsDamage);
-        Assert.Contains("00cc.snap: its checksum is", snap.ToString(), StringComparison.Ordinal);
+        Assert.Contains("00cc.snap: checksum mismatch", snap.ToString(), StringComparison.Ordinal);
 
         string wal = unpacked["m1.etcd/member/wal"];
         string segment = Directory.GetFiles(wal, "*.wal").Single();
         File.WriteAllText(segment + ".broken", "");
         File.Copy(segment, Path.Combine(wal, "0000000000000002-00000000000000ff.wal"));
         IReadOnlyList<LogFinding> findings = LogCheck.Run(Disk, wal, out _);
-        Assert.Contains(findings, finding => finding.ToString().Contains("made before its torn end",
+        Assert.Contains(findings, finding => finding.ToString().Contains("made before it was repaired",
             StringComparison.Ordinal));
-        Assert.Contains(findings, finding => finding.ToString().Contains("before this one are missing",
+        Assert.Contains(findings, finding => finding.ToString().Contains("gap before this segment",
             StringComparison.Ordinal));
     }
 }

@@ -130,7 +130,7 @@ public sealed class LogDamageTests : IDisposable
     {
         Write(Build(out _, Entry(1), State(3)));
         CorruptDataException failure = Assert.Throws<CorruptDataException>(() => LogReader.Read(_disk, Wal, default));
-        Assert.Contains("ends with entry 1, but says that entries up to 3", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("ends at entry 1, but records that entries up to 3", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -195,7 +195,7 @@ public sealed class LogDamageTests : IDisposable
         }
         catch (CorruptDataException failure)
         {
-            Assert.Contains("has been damaged since", failure.Message, StringComparison.Ordinal);
+            Assert.Contains("damaged after it was synced", failure.Message, StringComparison.Ordinal);
             Assert.Contains(Segment, failure.Message, StringComparison.Ordinal);
             return true;
         }

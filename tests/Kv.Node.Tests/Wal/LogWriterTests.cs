@@ -184,7 +184,7 @@ public sealed class LogWriterTests : IDisposable
 
         CorruptDataException failure = Assert.Throws<CorruptDataException>(
             () => LogReader.Read(_disk, Wal, default));
-        Assert.Contains("does not continue the one before it", failure.Finding, StringComparison.Ordinal);
+        Assert.Contains("does not continue the previous segment", failure.Finding, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -223,7 +223,7 @@ public sealed class LogWriterTests : IDisposable
         LogContents contents = LogReader.Read(_disk, Wal, jump);
         Assert.Equal(173UL, Assert.Single(contents.Entries).Index);
         CorruptDataException failure = Assert.Throws<CorruptDataException>(() => LogReader.Read(_disk, Wal, default));
-        Assert.Contains("can be read from there", failure.Finding, StringComparison.Ordinal);
+        Assert.Contains("readable only from there", failure.Finding, StringComparison.Ordinal);
     }
 
     /// <summary>A crash came before the state that was to make it count, and afterwards the entries came after

@@ -50,7 +50,7 @@ public sealed class SnapFileTests : IDisposable
         SnapFile snap = SnapDirectory.LoadNewest(Disk, directory, all, (path, fault) => broken.Add(path + fault))!;
 
         Assert.Equal(0x99UL, snap.Index);
-        Assert.Contains("its checksum is", Assert.Single(broken), StringComparison.Ordinal);
+        Assert.Contains("checksum mismatch", Assert.Single(broken), StringComparison.Ordinal);
         Assert.Single(Directory.GetFiles(directory, "*.snap.broken"));
     }
 

@@ -40,7 +40,10 @@ internal sealed class SnapshotRequests(
         if (message.Type != MessageType.Snapshot)
             return Refuse(StatusCodes.Status400BadRequest, "wrong raft message type");
         if (message.Snapshot is not { } snapshot)
-            return Refuse(StatusCodes.Status400BadRequest, "failed to decode raft message (no snapshot in it)");
+        {
+            return Refuse(StatusCodes.Status400BadRequest,
+                "failed to decode raft message (the message has no snapshot)");
+        }
 
         // Asked before the disk is filled for nothing.
         Admission admission = transport.Intake.Judge(message);
@@ -53,7 +56,7 @@ internal sealed class SnapshotRequests(
         }
 
         if (!_slots.TryTake())
-            return RefuseToSave("too many snapshots are under way");
+            return RefuseToSave("too many snapshot transfers are in progress");
         try
         {
             return await SaveAsync(reader, message, snapshot.Id.Index);

@@ -22,7 +22,7 @@ internal sealed class SnapshotPosts(PeerScope peer, SlotCount slots)
         }
 
         using (snapshot)
-            Fail(snapshot.Message, "too many snapshots are under way");
+            Fail(snapshot.Message, "too many snapshot transfers are in progress");
     }
 
     public Task WhenAllAsync() => _sending.WhenAllAsync();

@@ -148,11 +148,11 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatched
             {
                 ReadResult read = await reader.ReadAsync(CancellationToken.None);
                 if (read.IsCanceled)
-                    return stop.IsCancellationRequested ? "stopped" : "nothing was heard for too long";
+                    return stop.IsCancellationRequested ? "stopped" : "timed out reading from the peer";
                 Volatile.Write(ref _silentSince, _time.GetTimestamp());
                 ReadOnlySequence<byte> rest = read.Buffer;
                 if (!TryTake(decoder, ref rest))
-                    return "it does not follow the protocol";
+                    return "the peer violated the stream protocol";
                 if (read.IsCompleted)
                     return "EOF";
                 reader.AdvanceTo(rest.Start, rest.End);

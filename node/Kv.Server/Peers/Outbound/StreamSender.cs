@@ -80,7 +80,7 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
             peer.Status.SetUp(kind.Outgoing);
         }
 
-        before?.Close("the peer dialled again");
+        before?.Close("the peer reconnected");
         return true;
     }
 

@@ -18,7 +18,7 @@ internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abor
     private long _flushingSince;
     private long _unflushed;
     private int _ticks;
-    private volatile string _reason = "the peer closed it";
+    private volatile string _reason = "the peer closed the stream";
 
     /// <summary>Why it ended, for the log.</summary>
     public string Reason => _reason;
@@ -69,7 +69,7 @@ internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abor
         long since = Volatile.Read(ref _flushingSince);
         _ticks++;
         if (since != 0 && _time.GetElapsedTime(since) > peer.Options.WriteTimeout)
-            Close("writing took too long");
+            Close("timed out writing to the peer");
         else if (_ticks % LinkWatch.HeartbeatTicks == 0)
             _queue.AskHeartbeat();
     }
