@@ -4,7 +4,7 @@ namespace Kv.Operator.Tests.Docs;
 /// counts.</summary>
 internal static class CommandTable
 {
-    private const string Newcomer = "Kv.Operator.Tests/Commands/NewcomerTests.cs";
+    private const string Benchmark = "a benchmark takes minutes and needs an idle machine";
     private const string NoForwarding =
         "the API server of the sandbox forwards no ports; what is served at localhost of a pod is tested";
 
@@ -16,24 +16,35 @@ internal static class CommandTable
         ("kubectl patch", How.Run),
         ("kubectl describe pod MEMBER -n NAMESPACE; kubectl logs", How.Followed),
         ("kubectl describe", How.Run),
-        ("kubectl wait", How.Run),
+        ("kubectl wait --for=condition=Ready kvc/demo", How.Run),
+        ("kubectl wait --for=condition=Ready kvc/store", How.Run),
+        ("kubectl wait", How.Followed),
+        ("kubectl scale", How.Run),
+        ("kubectl get secret secure-user-tls", How.Followed),
+        ("kubectl get kvsnapshots --all-namespaces", How.Followed),
         ("kubectl get certificates", How.Not("cert-manager is not there; CertManagerTests defines its Certificate")),
         ("kubectl get", How.Run),
         ("kubectl delete kvc --all", How.Followed),
+        ("kubectl delete kvsnapshots --all", How.Followed),
         ("kubectl delete crd", How.Followed),
         ("kubectl explain", How.Run),
         ("kubectl logs", How.Followed),
         ("kubectl top", How.Not("there is no server of metrics, which is not ours")),
         ("kubectl debug", How.Not("the kubelet of the sandbox knows no ephemeral containers")),
+        ("kubectl port-forward service", How.Followed), // emulated: see FollowTests.OnCluster
         ("kubectl port-forward", How.Not(NoForwarding)),
         ("helm install", How.Followed),
+        ("helm upgrade", How.Followed),
         ("helm test", How.Followed),
         ("helm uninstall", How.Followed),
         ("docker build", How.Test(
             "Kv.Operator.Tests/Charts/ImageTests.cs", "An_image_runs_its_program_as_nobody_and_says_how_it_is",
             "BuiltImages images")), // which are built by these very lines
         ("docker push", How.Not("there is no registry to push to")),
-        ("dotnet run --project tests/Kv.Sandbox -- up", How.Test(Newcomer, "The_printed_lines_work_as_they_are")),
+        ("kind load", How.Not("kind needs a Docker engine")),
+        ("minikube image load", How.Not("minikube needs a Docker engine or a virtual machine")),
+        ("tests/tools/cluster.sh", How.Not("it needs root; tests/run.sh starts its real cluster with it")),
+        ("dotnet run --project tests/Kv.Sandbox", How.Followed),
         ("dotnet run -c Release --project node/Kv.Server", How.Followed),
         ("dotnet run -c Release --project tests/Kv.Simulation.Tests", How.Not("it takes minutes, or hours")),
         ("dotnet publish node/Kv.Server -c Release -r linux-x64", How.Not(
@@ -44,8 +55,15 @@ internal static class CommandTable
         ("KV_KUBERNETES=", How.Not("it runs these very tests")),
         ("tests/run.sh", How.Not("it runs this very test")),
         ("tests/Kv.Simulation.Tests/mutations.sh", How.Not("it takes hours")),
+        ("tests/Kv.Benchmarks", How.Not(Benchmark)),
+        ("PAIRS", How.Not(Benchmark)),
         ("kv-operator", How.Run),
         ("etcdctl", How.Followed),
+        ("curl", How.Followed),
+        ("export", How.Followed),
+        ("unset", How.Followed),
+        ("address", How.Followed),
+        ("certs", How.Followed),
     ];
 
     /// <summary>What is only named, in the middle of a sentence: nobody is told to run just this.</summary>
@@ -54,7 +72,8 @@ internal static class CommandTable
         "dotnet run", "etcdctl make-mirror", "etcdctl member remove", "etcdctl snapshot save", "helm rollback",
         "helm uninstall", "helm upgrade", "kubectl apply", "kubectl describe", "kubectl describe certificate",
         "kubectl drain", "kubectl logs --previous", "kubectl scale", "kv-node snapshot restore --from URL",
-        "kv-node snapshot status", "kv-node snapshot take", "kv-operator probe URL",
+        "kv-node snapshot take", "kv-operator probe URL", "etcdctl member add",
+        "etcdctl member list",
     };
 
     /// <summary>The line that counts for a command; -1 if there is none.</summary>

@@ -33,7 +33,7 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
         Assert.Empty(unknown);
         Assert.Empty(unused);
         Assert.Empty(CommandTable.Names.Except(DocCommand.Named));
-        Assert.InRange(DocCommand.All.Count, 40, 200);
+        Assert.InRange(DocCommand.All.Count, 40, 300);
         Assert.Empty(DocCommand.Unmarked);
     }
 
@@ -53,12 +53,13 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
     [Fact]
     public void The_tests_that_the_comparison_names_are_there()
     {
-        string readme = File.ReadAllText(Path.Combine(ChartFiles.Root, "README.md"));
+        string pages = string.Join('\n', DocPage.All
+            .Where(page => page.Name.StartsWith("docs/", StringComparison.Ordinal)).Select(page => page.Text));
         string sources = string.Join('\n', Directory.EnumerateFiles(
             Path.Combine(ChartFiles.Root, "tests"), "*.cs", SearchOption.AllDirectories).Select(File.ReadAllText));
         string[] named =
         [
-            .. TestNames().Matches(readme).Select(match => match.Groups[1].Value).Distinct(),
+            .. TestNames().Matches(pages).Select(match => match.Groups[1].Value).Distinct(),
         ];
 
         Assert.InRange(named.Length, 5, 50);

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Kv.Operator.Tests.Charts;
 
 namespace Kv.Operator.Tests.Docs;
 
@@ -14,12 +13,12 @@ public sealed partial record DocCommand(string Document, string Text)
     private const string Names =
         "kubectl|helm|dotnet|etcdctl|etcdutl|kv-node|kv-operator|docker|curl|tests/[^ `]+\\.sh|charts/[^ `]+\\.sh";
 
+    /// <summary>A sentence about kv-node: its second word is neither a flag nor a subcommand.</summary>
+    private const string Sentence = @"kv-node (?!(?:snapshot|hashkv|defrag|check|copy|probe|version)\b)[a-z]";
+
     /// <summary>What is no documentation of the product: data that was recorded, with how that was done, and
     /// figures.</summary>
     private static readonly string[] Others = ["tests/fixtures/", "tests/Kv.Benchmarks/"];
-
-    /// <summary>What is built, or kept beside the sources.</summary>
-    private static readonly string[] NoSources = ["artifacts", "bin", "obj", "node_modules"];
 
     /// <summary>All of them, in the order of the documents: those of blocks, and those in the middle of a sentence
     /// unless they only name a program.</summary>
@@ -41,16 +40,8 @@ public sealed partial record DocCommand(string Document, string Text)
             .SelectMany(text => Programs().Matches(text).Select(line => $"{each.Name}: {line.Value}"))),
     ];
 
-    private static IEnumerable<(string Name, string Text)> Texts() => FilesBelow(ChartFiles.Root)
-        .Select(path => Path.GetRelativePath(ChartFiles.Root, path))
-        .Where(name => !Others.Any(folder => name.StartsWith(folder, StringComparison.Ordinal)))
-        .Order(StringComparer.Ordinal)
-        .Select(name => (name, File.ReadAllText(Path.Combine(ChartFiles.Root, name))));
-
-    private static IEnumerable<string> FilesBelow(string folder) => Directory.EnumerateFiles(folder, "*.md").Concat(
-        Directory.EnumerateDirectories(folder)
-            .Where(each => Path.GetFileName(each) is var name && name[0] != '.' && !NoSources.Contains(name))
-            .SelectMany(FilesBelow));
+    private static IEnumerable<DocPage> Texts() =>
+        DocPage.All.Where(page => !Others.Any(folder => page.Name.StartsWith(folder, StringComparison.Ordinal)));
 
     private static IEnumerable<(int Index, string Text)> InBlocks(string text) => Blocks().Matches(text)
         .Where(block => block.Groups[1].Value == Shell)
@@ -87,7 +78,7 @@ public sealed partial record DocCommand(string Document, string Text)
     [GeneratedRegex("(?ms)^```([a-z]*)\n(.*?)^```$")]
     private static partial Regex Blocks();
 
-    [GeneratedRegex($"(?m)^ *({Names}) .*$")]
+    [GeneratedRegex($"(?m)^(?!{Sentence}) *({Names}) .*$")]
     private static partial Regex Programs();
 
     [GeneratedRegex($"`(({Names}) [^`]+)`")]

@@ -10,10 +10,7 @@ namespace Kv.Operator.Tests.Docs;
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<ApiServerFixture>, IDisposable
 {
-    private const string Chart = "charts/kv-operator/README.md";
-    private const string Operator = "operator/README.md";
-
-    private static readonly string[] Documents = [Operator, Chart, "charts/kv-cluster/README.md", "README.md"];
+    private const string ChartValues = "# Values for the kv-operator chart\n";
 
     private readonly TempDirectory _folder = new();
 
@@ -22,11 +19,10 @@ public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<A
         get
         {
             var all = new TheoryData<string, string>();
-            foreach (string document in Documents)
+            foreach (DocPage page in DocPage.All)
             {
-                string text = File.ReadAllText(Path.Combine(ChartFiles.Root, document));
-                foreach (Match block in Blocks().Matches(text))
-                    all.Add(document, block.Groups[1].Value);
+                foreach (Match block in Blocks().Matches(page.Text))
+                    all.Add(page.Name, block.Groups[1].Value);
             }
 
             return all;
@@ -37,7 +33,7 @@ public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<A
     [MemberData(nameof(Examples))]
     public async Task An_example_is_taken(string document, string yaml)
     {
-        if (document == Chart)
+        if (yaml.StartsWith(ChartValues, StringComparison.Ordinal))
         {
             string values = _folder["values.yaml"];
             await File.WriteAllTextAsync(values, yaml);
@@ -50,9 +46,7 @@ public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<A
         string space = await api.NamespaceAsync();
         (int code, string output, string error) = await api.Kubectl.TryAsync(
             ["apply", "--dry-run=server", "--validate=strict", "--namespace", space, "-f", "-"], Whole(yaml));
-        // Where one of several ways is to be chosen, all of them are no cluster: what counts is that each is known.
-        bool hasChoice = Choice().IsMatch(yaml);
-        Assert.True(code == 0 || hasChoice, output + error);
+        Assert.True(code == 0, $"{document}: {output}{error}");
         Assert.DoesNotContain("unknown field", output + error, StringComparison.Ordinal);
     }
 
@@ -65,19 +59,9 @@ public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<A
     private static string Whole(string yaml)
     {
         const string Head = "apiVersion: kvoperator.io/v1\nkind: KvCluster\nmetadata: { name: demo }\n";
-        if (yaml.StartsWith("apiVersion:", StringComparison.Ordinal))
-            return yaml;
-        return yaml.StartsWith("spec:", StringComparison.Ordinal)
-            ? Head + yaml
-            : $"{Head}spec:\n{LineStart().Replace(yaml, "  ")}";
+        return yaml.StartsWith("apiVersion:", StringComparison.Ordinal) ? yaml : Head + yaml;
     }
 
     [GeneratedRegex("(?ms)^```yaml\n(.*?)^```$")]
     private static partial Regex Blocks();
-
-    [GeneratedRegex("(?m)(# |; )or$")]
-    private static partial Regex Choice();
-
-    [GeneratedRegex("(?m)^(?=.)")]
-    private static partial Regex LineStart();
 }

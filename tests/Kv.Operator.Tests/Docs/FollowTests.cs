@@ -12,51 +12,64 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Docs;
 
-/// <summary>The documentation, followed from top to bottom by somebody who has a Kubernetes: the very lines of the
-/// READMEs, of the runbooks and of what helm prints, by the real helm, kubectl and etcdctl, with an operator and
-/// members that run.</summary>
+/// <summary>Follows the documentation from top to bottom on a cluster with a running operator: the exact commands of
+/// the pages, the runbooks and Helm's notes, with the real helm, kubectl and etcdctl.</summary>
 [Collection(PatientCollection.Name)]
 public sealed class FollowTests : IAsyncLifetime
 {
     private const string OperatorReadme = "charts/kv-operator/README.md";
     private const string ClusterReadme = "charts/kv-cluster/README.md";
     private const string Readme = "README.md";
+    private const string InstallPage = "docs/install.md";
+    private const string SecurityPage = "docs/security.md";
     private const string WithoutHelm = "kubectl apply --server-side -f charts/install.yaml";
     private const string Registry = "registry.test";
 
-    /// <summary>Names of pods are known as in a pod; pods share one network, so each listens on the address of its
-    /// own; nothing found is no failure.</summary>
+    /// <summary>Adapts the shell to the sandbox. Service names resolve as in a pod. Pods share one network, so each
+    /// listens on its own address. The sandbox cannot forward ports, so a forwarded port is recorded and clients that
+    /// use it are sent to its Service. A grep without a match is not a failure.</summary>
     private const string OnCluster =
         """
         mount --bind "$KV_HOSTS" /etc/hosts
+        PATH=$KV_PROGRAMS:$PATH
         grep() { command grep "$@" || [ $? = 1 ]; }
         helm() {
           case "$*" in
-            install*charts/kv-operator*) command helm "$@" \
+            *charts/kv-operator*) command helm "$@" \
               --set 'config.listenAddress=$(POD_IP),members.listenAddress=$(POD_IP)' ;;
             *) command helm "$@" ;;
           esac
         }
+        declare -A forwards
+        kubectl() {
+          if [ "$1" = port-forward ]; then
+            forwards[${3%:*}]=$(command kubectl get "$2" -o jsonpath='{.metadata.name}').default.svc:${3#*:}
+          else
+            command kubectl "$@"
+          fi
+        }
+        forwarded() {
+          local word words=()
+          for word; do
+            if [[ $word =~ localhost:([0-9]+) ]]; then
+              word=${word/${BASH_REMATCH[0]}/${forwards[${BASH_REMATCH[1]}]}}
+            fi
+            words+=("$word")
+          done
+          env "${words[@]}"
+        }
+        curl() { forwarded curl --noproxy '*' "$@"; }
         etcdctl() {
           case "$*" in
-            *--endpoints*) env -u ETCDCTL_ENDPOINTS etcdctl "$@" ;;
-            *) command etcdctl "$@" ;;
+            *--endpoints*) forwarded -u ETCDCTL_ENDPOINTS etcdctl "$@" ;;
+            *) forwarded ETCDCTL_ENDPOINTS="$ETCDCTL_ENDPOINTS" etcdctl "$@" ;;
           esac
         }
         """;
 
-    /// <summary>What has been built is run as <c>dotnet run</c> would run it, in a folder of its own, and the next
-    /// terminal is opened when it serves. The ports are etcd's, so the network is not the machine's.</summary>
-    private const string Alone =
-        """
-        ip link set lo up
-        dotnet() {
-          [ "$*" = "run -c Release --project node/Kv.Server" ]
-          (cd "$KV_FOLDER" && exec "$KV_PROGRAM") &
-          trap "kill $!" EXIT
-          for attempt in $(seq 100); do etcdctl endpoint health 2>/dev/null && return; done
-        }
-        """;
+    /// <summary>Pages whose commands use the cluster that the install page creates.</summary>
+    private static readonly string[] TaskPages =
+        ["docs/connect.md", "docs/backup.md", "docs/troubleshooting.md", "docs/upgrade.md", "docs/operations.md"];
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(170);
 
@@ -66,62 +79,88 @@ public sealed class FollowTests : IAsyncLifetime
     private Kubectl _kubectl = null!;
 
     [Fact]
-    public async Task A_node_alone_serves_whoever_follows_the_README()
-    {
-        Directory.CreateDirectory(_folder["alone"]);
-        DocCommand[] commands = [.. Of(Readme).TakeWhile(each => !IsInstall(each))];
-        Assert.Equal(2, commands.Length);
-
-        string said = await DocShell.RunAsync(
-            commands.Select(each => (each.Text, each.Text)), Alone,
-            new Dictionary<string, string>
-            {
-                ["KV_FOLDER"] = _folder["alone"],
-                ["KV_PROGRAM"] = StoreNode.Program,
-                ["ETCDCTL_API"] = "3",
-            },
-            Patience, "--net");
-
-        Assert.EndsWith("OK\nhello\nworld\n", said, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void What_needs_an_operator_stands_where_it_is_followed()
     {
-        DocCommand[] followed =
-            [.. new[] { Readme, OperatorReadme, ClusterReadme }.SelectMany(Of), .. Runbooks()];
+        string[] pages =
+        [
+            Readme, OperatorReadme, ClusterReadme, InstallPage, SecurityPage, QuickStartTests.StandalonePage,
+            .. TaskPages,
+        ];
+        DocCommand[] followed = [.. pages.SelectMany(Of), .. Runbooks()];
 
         Assert.DoesNotContain(DocCommand.All, each => each.Text != WithoutHelm
             && CommandTable.HowOf(each) is { NeedsOperator: true } && !followed.Contains(each));
     }
 
     [Fact]
-    public async Task The_documents_can_be_followed_on_a_cluster()
+    public async Task The_README_leads_from_helm_install_to_a_restored_key()
     {
-        DocCommand[] chart = [.. Of(OperatorReadme)];
-        int end = Array.FindIndex(chart, each => each.Text.StartsWith("kubectl delete", StringComparison.Ordinal));
-        Assert.True(IsInstall(chart[0]) && end > 0);
-        string notes = await FollowAsync(chart[0]);
-        await FollowAsync(NotesIn(notes));
-        await FollowAsync(chart[1..end]);
-        await EndProcessAsync("demo-0");
-        await FollowAsync([.. Runbooks()]);
-        await FollowAsync(chart[end..]);
-        Assert.Empty((await _sandbox.Client.GetAsync(ObjectPath.Core("pods", "default"))).Items("items"));
+        string output = await FollowAsync([.. Of(Readme).SkipWhile(each => !IsInstall(each))]);
 
-        DocCommand[] readme = [.. Of(Readme).SkipWhile(each => !IsInstall(each))];
-        await FollowAsync(readme[0]);
-        await PrepareAsync();
-        await FollowAsync(readme[1..]);
-        await _kubectl.RunAsync(
-            "wait", "--for=jsonpath={.status.phase}=Done", "kvsnapshot/before-the-change", "--timeout=55s");
-        await _kubectl.RunAsync("wait", "--for=condition=Ready", "kvc/store", "--timeout=55s");
+        Assert.Contains("OK\nhello\nworld\n", output, StringComparison.Ordinal);
+        Assert.Contains("/store-restored condition met\nhello\nworld\n", output, StringComparison.Ordinal);
+        Assert.Equal("5", await _kubectl.RunAsync("get", "kvc/store", "-o", "jsonpath={.spec.replicas}"));
         string image = await _kubectl.RunAsync("get", "pod/store-0", "-o", "jsonpath={.spec.containers[0].image}");
         Assert.StartsWith($"{Registry}/kvoperator/kv-node:3.", image, StringComparison.Ordinal);
+    }
 
+    [Fact]
+    public async Task The_pages_lead_from_install_to_an_uninstall_that_keeps_the_backups()
+    {
+        DocCommand[] install = [.. Of(InstallPage)];
+        int end = Array.FindIndex(install, each => each.Text.StartsWith("kubectl delete", StringComparison.Ordinal));
+        Assert.True(IsInstall(install[0]) && end > 0);
+        await FollowAsync(NotesIn(await FollowAsync(install[0])));
+        await FollowAsync(install[1..end]);
+        await EndProcessAsync("demo-0");
+        await FollowAsync([.. Runbooks()]);
+        foreach (string page in TaskPages)
+            await FollowAsync([.. Of(page)]);
+        await FollowAsync(
+            new DocCommand("", "kubectl wait --for=create pod/demo-4 --timeout=2m"),
+            new DocCommand("", "kubectl wait --for=condition=Ready kvc/demo --timeout=2m"));
+
+        await FollowAsync(install[end..]);
+
+        await FollowAsync(new DocCommand("", "kubectl wait --for=delete pods --all --timeout=1m"));
+        Assert.Empty((await _sandbox.Client.GetAsync(ObjectPath.Core("pods", "default"))).Items("items"));
+        var files = new EnumerationOptions
+        {
+            RecurseSubdirectories = true,
+            AttributesToSkip = FileAttributes.ReparsePoint,
+        };
+        Assert.NotEmpty(Directory.GetFiles(_folder["sandbox"], "monday.db", files));
+        Assert.NotEmpty(Directory.GetFiles(_folder["sandbox"], "demo-*.db", files)); // the scheduled snapshot
+    }
+
+    [Fact]
+    public async Task Snapshots_and_scaling_work_after_authentication_is_enabled_as_documented()
+    {
+        await FollowAsync(Of(InstallPage).First());
+
+        string output = await FollowAsync([.. Of(SecurityPage)]);
+
+        Assert.Contains("Authentication Enabled", output, StringComparison.Ordinal);
+        await FollowAsync(
+        [
+            .. DocCommand.Split("",
+            [
+                "sed s/demo/secure/ docs/examples/snapshot.yaml | kubectl apply -f -",
+                "kubectl wait --for=condition=Ready kvsnapshot/secure-first --timeout=2m",
+                "kubectl scale kvc/secure --replicas=4",
+                "kubectl wait --for=create pod/secure-3 --timeout=2m",
+                "kubectl wait --for=condition=Ready kvc/secure --timeout=2m",
+            ]),
+        ]);
+    }
+
+    [Fact]
+    public async Task The_READMEs_of_the_charts_and_the_install_without_Helm_can_be_followed()
+    {
+        await FollowAsync([.. Of(OperatorReadme)]);
         DocCommand[] cluster = [.. Of(ClusterReadme)];
         Assert.True(IsInstall(cluster[0]));
-        notes = await FollowAsync(cluster[0]);
+        string notes = await FollowAsync(cluster[0]);
         await FollowAsync(NotesIn(notes));
         await FollowAsync(cluster[1..]);
 
@@ -157,11 +196,11 @@ public sealed class FollowTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    private static bool IsInstall(DocCommand command) =>
+    internal static bool IsInstall(DocCommand command) =>
         command.Text.StartsWith("helm install", StringComparison.Ordinal);
 
     /// <summary>What a document has one run, less what is said besides: what is to be done instead.</summary>
-    private static IEnumerable<DocCommand> Of(string document) => DocCommand.All.Where(command =>
+    internal static IEnumerable<DocCommand> Of(string document) => DocCommand.All.Where(command =>
         command.Document == document && command.Text != WithoutHelm
         && CommandTable.HowOf(command) is { IsRun: true } or { NeedsOperator: true });
 
@@ -197,6 +236,8 @@ public sealed class FollowTests : IAsyncLifetime
         {
             ["KUBECONFIG"] = _sandbox.KubeconfigPath,
             ["KUBECACHEDIR"] = _folder["cache"],
+            ["KV_PROGRAMS"] = AppContext.BaseDirectory,
+            ["TMPDIR"] = _folder.Path,
             ["KV_HOSTS"] = _sandbox.HostsPath,
             ["ETCDCTL_API"] = "3",
             ["ETCDCTL_ENDPOINTS"] = "http://demo.default.svc:2379",
@@ -223,12 +264,4 @@ public sealed class FollowTests : IAsyncLifetime
 
         await _kubectl.RunAsync("wait", "--for=condition=Ready", "kvc/demo", "--timeout=55s");
     }
-
-    /// <summary>What README.md speaks of and does not make: the heir of an etcd.</summary>
-    private Task<string> PrepareAsync() => _kubectl.RunWithAsync(
-        """
-        { "apiVersion": "kvoperator.io/v1", "kind": "KvCluster", "metadata": { "name": "heir" },
-          "spec": { "bootstrap": { "fromEtcd": { "endpoints": [ "http://127.0.0.1:1" ] } } } }
-        """,
-        "apply", "-f", "-");
 }

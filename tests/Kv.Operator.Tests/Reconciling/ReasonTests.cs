@@ -4,8 +4,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>The README says which reasons conditions have, and people alert on them: each is found in some world, and
-/// no world finds another.</summary>
+/// <summary>Users alert on the reasons listed in docs/troubleshooting.md. Each listed reason must occur in a simulated
+/// world, and no other reason may occur.</summary>
 public sealed partial class ReasonTests
 {
     private static readonly Lazy<Task<Harness[]>> Worlds = new(RunAsync);
@@ -79,12 +79,12 @@ public sealed partial class ReasonTests
     /// <summary>The reasons in the row of a condition.</summary>
     private static IEnumerable<string> Rows(string type)
     {
-        string row = File.ReadLines(Readme()).Single(line => line.StartsWith($"| {type} |", StringComparison.Ordinal));
+        string row = File.ReadLines(Page()).Single(line => line.StartsWith($"| {type} |", StringComparison.Ordinal));
         return Quoted().Matches(row).Select(match => match.Groups[1].Value);
     }
 
-    private static string Readme([CallerFilePath] string test = "") =>
-        Path.Combine(Path.GetDirectoryName(test)!, "..", "..", "..", "operator", "README.md");
+    private static string Page([CallerFilePath] string test = "") =>
+        Path.Combine(Path.GetDirectoryName(test)!, "..", "..", "..", "docs", "troubleshooting.md");
 
     private static async Task<Harness[]> RunAsync()
     {

@@ -1,0 +1,84 @@
+using Kv.Operator.Tests.Scenarios;
+using Kv.Sandbox.ApiServer.Storage;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Docs;
+
+/// <summary>Follows the instructions that need no Kubernetes. The programs are already built, so <c>dotnet run</c>
+/// starts them directly, in a temporary directory.</summary>
+[Collection(PatientCollection.Name)]
+public sealed class QuickStartTests : IDisposable
+{
+    internal const string StandalonePage = "docs/standalone.md";
+
+    private const string InSandbox =
+        """
+        ln -s "$PWD/docs" "$KV_FOLDER/docs"
+        cd "$KV_FOLDER"
+        dotnet() {
+          [ "${*:1:4}" = "run --project tests/Kv.Sandbox --" ]
+          "$KV_PROGRAM" "${@:5}"
+        }
+        """;
+
+    /// <summary>The node uses etcd's default ports, so it runs in its own network namespace.</summary>
+    private const string Alone =
+        """
+        ip link set lo up
+        dotnet() {
+          [ "$*" = "run -c Release --project node/Kv.Server" ]
+          (cd "$KV_FOLDER" && exec "$KV_PROGRAM") &
+          trap "kill $!" EXIT
+          for attempt in $(seq 100); do etcdctl endpoint health 2>/dev/null && return; done
+        }
+        """;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(170);
+
+    private readonly TempDirectory _folder = new();
+
+    [Fact]
+    public async Task The_quick_start_leads_to_a_put_a_get_a_snapshot_and_a_restore()
+    {
+        string sandbox = Path.Combine(AppContext.BaseDirectory, "kv-sandbox");
+        try
+        {
+            string output = await FollowAsync(
+                FollowTests.Of("README.md").TakeWhile(each => !FollowTests.IsInstall(each)), InSandbox, sandbox);
+
+            Assert.Contains("OK\nhello\nworld\n", output, StringComparison.Ordinal);
+            Assert.Contains("/demo-restored condition met\nhello\nworld\n", output, StringComparison.Ordinal);
+            Assert.False(Directory.Exists(_folder[".sandbox"]));
+        }
+        finally
+        {
+            // A detached sandbox outlives a shell that failed or timed out.
+            if (Directory.Exists(_folder[".sandbox"]))
+                await FollowAsync([], """cd "$KV_FOLDER" && "$KV_PROGRAM" down""", sandbox);
+        }
+    }
+
+    [Fact]
+    public async Task A_standalone_node_serves_a_put_and_a_get()
+    {
+        string output = await FollowAsync(FollowTests.Of(StandalonePage), Alone, StoreNode.Program, "--net");
+
+        Assert.EndsWith("OK\nhello\nworld\n", output, StringComparison.Ordinal);
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    private Task<string> FollowAsync(
+        IEnumerable<DocCommand> commands, string prelude, string program, params string[] namespaces)
+    {
+        var variables = new Dictionary<string, string>
+        {
+            ["KV_FOLDER"] = _folder.Path,
+            ["KV_PROGRAM"] = program,
+            ["KUBECACHEDIR"] = _folder["cache"],
+            ["ETCDCTL_API"] = "3",
+        };
+        return DocShell.RunAsync(
+            commands.Select(each => (each.Text, each.Text)), prelude, variables, Patience, namespaces);
+    }
+}
