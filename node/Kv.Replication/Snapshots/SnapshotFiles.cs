@@ -120,8 +120,8 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
             return (told, null);
         if (LaterConf(told.Conf, store) is not { } conf)
         {
-            return (told, "the membership changed while the snapshot was taken, and the records of it in the page "
-                + "file disagree; the leader will send another snapshot");
+            return (told, "the membership changed while the snapshot was taken, and the records of it in the "
+                + "database file disagree; the leader will send another snapshot");
         }
 
         MemberList members = MembershipRecovery.After(told, conf, store.Members);

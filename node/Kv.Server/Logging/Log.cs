@@ -56,11 +56,11 @@ internal static partial class Log
     [LoggerMessage(LogLevel.Warning, "repaired the end of the write-ahead log")]
     public static partial void RepairedLog(ILogger log, string path, long keptBytes);
 
-    [LoggerMessage(LogLevel.Warning, "repaired the list of members in the page file, which an older etcd left wrong")]
+    [LoggerMessage(LogLevel.Warning, "repaired the list of members in the database file")]
     public static partial void RepairedMembers(ILogger log, string path, IEnumerable<string> repairs);
 
     [LoggerMessage(LogLevel.Warning,
-        "refused to add another learner: a member does not report that it follows this member's --max-learners")]
+        "refused to add another learner: a member is unreachable, is etcd, or is an older kv-node")]
     public static partial void RefusedLearner(ILogger log, string memberId, string memberName);
 
     [LoggerMessage(LogLevel.Error,

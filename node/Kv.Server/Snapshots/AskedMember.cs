@@ -6,7 +6,8 @@ using Kv.Server.Cli;
 namespace Kv.Server.Snapshots;
 
 /// <summary>A member that can be asked, and what it said of itself.</summary>
-internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusResponse status) : IDisposable
+internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusResponse status, UserLogin? login)
+    : IDisposable
 {
     private static readonly TimeSpan LookLimit = TimeSpan.FromSeconds(10);
 
@@ -33,15 +34,15 @@ internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusRespo
         try
         {
             DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + LookLimit;
-            var limit = new CallOptions(deadline: end, cancellationToken: stop);
+            var limit = new CallOptions(await UserLogin.HeadersAsync(options.Login, channel, stop), end, stop);
             StatusResponse status =
                 await new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest(), limit);
-            return new AskedMember(endpoint, channel, status);
+            return new AskedMember(endpoint, channel, status, options.Login);
         }
-        catch (RpcException) when (!stop.IsCancellationRequested)
+        catch (RpcException refused) when (!stop.IsCancellationRequested)
         {
             channel.Dispose();
-            return null;
+            return UserLogin.IsDenied(refused) ? throw UserLogin.Denial(endpoint, refused) : null;
         }
     }
 
@@ -58,6 +59,9 @@ internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusRespo
             return "has an active CORRUPT alarm";
         return AppliedIndex + LagMax < furthest ? $"is {furthest - AppliedIndex} entries behind" : null;
     }
+
+    public Task<global::Grpc.Core.Metadata?> LogInAsync(CancellationToken stop) =>
+        UserLogin.HeadersAsync(login, channel, stop);
 
     public void Dispose() => channel.Dispose();
 

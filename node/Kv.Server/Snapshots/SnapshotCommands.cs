@@ -78,6 +78,7 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
                 AuthorityFile = parsed.GetValue(authority),
                 CertificateFile = parsed.GetValue(certificate),
                 KeyFile = parsed.GetValue(key),
+                Login = UserLogin.FromEnvironment(),
             };
             using ISnapshotPlace place = Open(parsed, to);
             return (await new SnapshotTake(place, options).RunAsync(stop)).ToJson();

@@ -59,7 +59,7 @@ internal static class SnapshotProof
                 HashKVResponse answer = await member.Maintenance.HashKVAsync(
                     new HashKVRequest { Revision = history.Revision },
                     new CallOptions(
-                        deadline: TimeProvider.System.GetUtcNow().UtcDateTime + HashLimit, cancellationToken: stop));
+                        await member.LogInAsync(stop), TimeProvider.System.GetUtcNow().UtcDateTime + HashLimit, stop));
                 if (answer.CompactRevision != history.CompactRevision)
                     answers.Add($"{member.Endpoint} has compacted at revision {answer.CompactRevision}");
                 else if (answer.Hash == history.Hash)

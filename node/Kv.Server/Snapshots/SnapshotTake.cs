@@ -76,7 +76,7 @@ internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
         try
         {
             using var call = source.Maintenance.Snapshot(
-                new SnapshotRequest(), new CallOptions(cancellationToken: silence.Token));
+                new SnapshotRequest(), await source.LogInAsync(stop), cancellationToken: silence.Token);
             file.Position = 0;
             var settled = new SettledWriter(file);
             ulong left = 0;
@@ -95,6 +95,10 @@ internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
             }
 
             Shredder.Shorten(file, file.Position); // an earlier one may have been longer
+        }
+        catch (RpcException fault) when (UserLogin.IsDenied(fault))
+        {
+            throw UserLogin.Denial(source.Endpoint, fault);
         }
         catch (RpcException fault) when (!stop.IsCancellationRequested)
         {

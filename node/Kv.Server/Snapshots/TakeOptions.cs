@@ -22,6 +22,8 @@ internal sealed record TakeOptions
 
     public string? KeyFile { get; init; }
 
+    public UserLogin? Login { get; init; }
+
     /// <summary>A member that says nothing for so long is given up.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(60);
 

@@ -108,7 +108,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
                 found.Status.Conditions!.Any(each => each is { Type: "Degraded", Reason: "QuorumLost" }),
             LossToldWithin);
         output.WriteLine($"told after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s: {lost.Status.Message}");
-        Assert.Contains("its volume is gone", lost.Status.Message, Ordinal);
+        Assert.Contains("its volume is lost", lost.Status.Message, Ordinal);
         await MustStayAsync(cluster, lost, survivor);
 
         await cluster.AnnotateAsync(Names.Recover, $"survivor={survivor}");
@@ -153,10 +153,10 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         await WriteAsync(claim, taken.Status.Location!, await File.ReadAllBytesAsync(other["3.5.30-snapshot.db"]));
 
         await LoseAsync(cluster, survivor: "");
-        await UntilToldAsync(cluster, "DataLost", "Recover it from a snapshot");
+        await UntilToldAsync(cluster, "DataLost", "cluster from a snapshot");
         await cluster.AnnotateAsync(Names.Recover, $"snapshot={taken.Name()},confirm={before.Uid()}");
         await UntilToldAsync(
-            cluster, "RestoreFailed", "is not the snapshot that was asked for", ScenarioCluster.Patience);
+            cluster, "RestoreFailed", "is not the requested snapshot", ScenarioCluster.Patience);
         await WriteAsync(claim, taken.Status.Location!, snapshot);
         V1KvCluster after = await cluster.UntilAsync(
             "be ready", found => ScenarioCluster.IsReady(found) && found.Status.LastRecovery is not null);
