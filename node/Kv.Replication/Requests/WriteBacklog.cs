@@ -16,7 +16,7 @@ public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
     /// <summary>So many may wait however long it takes.</summary>
     public const long AlwaysMax = 20_000;
 
-    // More are not done any faster, and cost more each: see "Four times the load" in tests/Kv.Benchmarks/RESULTS.md.
+    // More are not done any faster, and cost more each: see "Four times the load" in docs/performance.md.
     private const long BusyFrom = 2000;
     private static readonly TimeSpan StandsStillAfter = TimeSpan.FromSeconds(1);
 

@@ -25,7 +25,7 @@ internal sealed class MaintenanceCalls(
 
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
-        // Unknown actions end a member of etcd 3.7.1; see the deviations in node/README.md.
+        // Unknown actions end a member of etcd 3.7.1; see the deviations in docs/differences.md.
         if (!Enum.IsDefined(request.Action))
             throw Refusal.ToException(KvError.UnknownAlarmAction);
         bool isReading = request.Action == AlarmRequest.Types.AlarmAction.Get;

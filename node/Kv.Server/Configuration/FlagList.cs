@@ -158,8 +158,8 @@ internal static class FlagList
             "The etcd version that this member reports. Not an etcd flag."),
         Duration("downgrade-check-time", "5s",
             "How often to check whether a downgrade has finished; 0 disables the check."),
-        Text("v2-deprecation", "write-only", "write-only-drop-data or gone: start although the data directory holds "
-            + "keys of API v2, and drop them. With the other values such a start is refused.")
+        Text("v2-deprecation", "write-only", "If the data directory holds API v2 keys, kv-node refuses to start. Set "
+            + "write-only-drop-data or gone to start anyway and drop the keys.")
             .OneOf("not-yet", "write-only", "write-only-drop-data", "gone"),
     ];
 

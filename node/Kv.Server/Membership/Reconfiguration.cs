@@ -45,7 +45,8 @@ internal sealed class Reconfiguration(
             Require(QuorumRules.AllowGrowing(voters.Length, voters.Count(IsConnected)), KvError.Unhealthy);
         }
 
-        Refusal.ThrowIfRefused(members.Check(change, added.Id, json));
+        if (members.Check(change, added.Id, json) is var error and not KvError.TooManyLearners)
+            Refusal.ThrowIfRefused(error); // the limit is checked next, with this member's flag
         if (added.IsLearner)
             json = await learners.EncodeAsync(added);
         await changes.ProposeAsync(change, added.Id, json);

@@ -3,7 +3,7 @@ using Kv.Grpc;
 namespace Kv.Server.Metrics;
 
 /// <summary>All metrics of a node, by who counts them. Names, types, labels and buckets are etcd's; what each is for a
-/// lone member stands in node/README.md.</summary>
+/// lone member stands in docs/monitoring.md.</summary>
 public sealed class NodeMetrics : IDisposable
 {
     private readonly MeterBridge _bridge;

@@ -98,6 +98,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     public async Task<bool> ReadsLearnerLimitAsync(Uri peer, CancellationToken cancelled)
     {
         using HttpRequestMessage request = PeerHttp.CreateNameless(HttpMethod.Get, peer, "/version");
+        request.Headers.Add(PeerHeaders.LearnerLimit, "entry");
         using HttpResponseMessage response = await SendAsync(request, cancelled);
         return response.Headers.Contains(PeerHeaders.LearnerLimit);
     }

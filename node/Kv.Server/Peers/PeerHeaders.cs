@@ -14,8 +14,8 @@ internal static class PeerHeaders
     public const string MinClusterVersion = "X-Min-Cluster-Version";
     public const string PeerUrls = "X-Peerurls";
 
-    /// <summary>Ours alone, in answers to <c>GET /version</c>: this member reads the limit of learners in the entry
-    /// that adds one.</summary>
+    /// <summary>Sent with <c>GET /version</c>. A member echoes it if it reads the limit of learners from the entry
+    /// that adds one; etcd does not.</summary>
     public const string LearnerLimit = "X-Learner-Limit";
 
     /// <summary>The oldest cluster that this version can be part of.</summary>

@@ -47,7 +47,8 @@ internal sealed class ClusterPart(V1KvCluster cluster, IReadOnlyList<V1KvSnapsho
             """);
     }
 
-    /// <summary>The reasons are words that the README explains, so they are shown as they are written there.</summary>
+    /// <summary>The reasons are words that docs/troubleshooting.md explains, so they are shown as they are written
+    /// there.</summary>
     private Markup Trouble(ClusterState state)
     {
         V1Condition? condition = state switch

@@ -7,7 +7,7 @@ namespace Kv.Operator.Pages;
 /// <param name="shown">Clusters that the page shows.</param>
 internal sealed class SummaryPart(PageScene scene, int shown)
 {
-    /// <summary>A manifest to begin with, as in the README.</summary>
+    /// <summary>A manifest to begin with, as in docs/install.md.</summary>
     private const string FirstCluster =
         """
         kubectl apply -f - <<EOF

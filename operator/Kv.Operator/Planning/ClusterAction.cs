@@ -3,7 +3,7 @@ using Kv.Operator.Planning.Rules;
 namespace Kv.Operator.Planning;
 
 /// <summary>Why nothing can be done until somebody, or time, changes the world. Each is a reason in the conditions of
-/// the cluster, and has its paragraph in the README.</summary>
+/// the cluster, and has its paragraph in docs/troubleshooting.md.</summary>
 public enum Obstacle
 {
     InvalidSpec,

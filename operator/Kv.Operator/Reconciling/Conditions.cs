@@ -8,8 +8,8 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>The conditions of a cluster. Types and reasons are documented in the README; people alert on them, and so
-/// they do not change.</summary>
+/// <summary>The conditions of a cluster. Types and reasons are documented in docs/troubleshooting.md; people alert on
+/// them, and so they do not change.</summary>
 public static class Conditions
 {
     private const string AllAsWanted = "AllAsWanted";

@@ -22,6 +22,7 @@ public sealed class FlagSourcesTests
         ["feature-gates"] = "InitialCorruptCheck=false",
         ["initial-cluster"] = "default=http://localhost:2380,b=http://127.0.0.1:4001",
         ["max-concurrent-streams"] = "100",
+        ["v2-deprecation"] = "write-only-drop-data",
     };
 
     // What means nothing without another setting.

@@ -65,10 +65,15 @@ internal sealed class MemberRequests(IPeerMember member, TimeProvider time)
             : PlainAnswer.Of(StatusCodes.Status200OK, "text/plain", answer.Value ? "true" : "false"));
     }
 
-    public PlainAnswer Version(PlainHttpCall call) =>
-        HttpMethods.IsGet(call.Method)
-            ? PlainSite.Version(member.Versions).With(PeerHeaders.LearnerLimit, "entry")
-            : PlainAnswer.OnlyGet();
+    public PlainAnswer Version(PlainHttpCall call)
+    {
+        if (!HttpMethods.IsGet(call.Method))
+            return PlainAnswer.OnlyGet();
+        PlainAnswer answer = PlainSite.Version(member.Versions);
+        return call.RequestHeaders.ContainsKey(PeerHeaders.LearnerLimit)
+            ? answer.With(PeerHeaders.LearnerLimit, "entry")
+            : answer;
+    }
 
     /// <summary>By any method.</summary>
     public PlainAnswer Probe()
