@@ -110,14 +110,20 @@ internal sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
     private void Bump(PageFile pages, WriteTransaction write, WriteBucket meta)
     {
         Span<byte> revision = stackalloc byte[RevisionLength];
+        revision.Clear();
+        BinaryPrimitives.WriteInt64BigEndian(revision, 1); // A store that was never written to is at revision 1.
+        revision[sizeof(long)] = (byte)'_';
         using (var read = pages.BeginRead())
         {
-            if (!read.TryOpenBucket("key"u8, out var keys))
-                throw new CommandFailedException("cannot bump the revision: the snapshot has no keys");
-            var cursor = keys.OpenCursor();
-            if (!cursor.SeekLast())
-                throw new CommandFailedException("cannot bump the revision: the snapshot has no keys");
-            cursor.Key[..RevisionLength].CopyTo(revision);
+            // If every key was deleted and compacted, only the compaction still records the revision.
+            if (read.TryOpenBucket("meta"u8, out var old) && old.TryGet("scheduledCompactRev"u8, out var compacted))
+                compacted[..RevisionLength].CopyTo(revision);
+            if (read.TryOpenBucket("key"u8, out var keys))
+            {
+                var cursor = keys.OpenCursor();
+                if (cursor.SeekLast())
+                    cursor.Key[..RevisionLength].CopyTo(revision);
+            }
         }
 
         long last = BinaryPrimitives.ReadInt64BigEndian(revision);

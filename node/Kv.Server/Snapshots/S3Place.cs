@@ -5,7 +5,6 @@ using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
-using Kv.Server.Cli;
 
 namespace Kv.Server.Snapshots;
 
@@ -25,6 +24,7 @@ internal sealed class S3Place : ISnapshotPlace
     private readonly S3Settings _settings;
     private readonly string _bucket;
     private readonly string _key;
+    private bool _wasLookupDenied;
 
     private S3Place(AmazonS3Client client, S3Settings settings, string bucket, string key)
     {
@@ -40,11 +40,12 @@ internal sealed class S3Place : ISnapshotPlace
     public static S3Place Open(string bucket, string key, S3Settings settings)
     {
         string region = settings.Region ?? "us-east-1";
+        var connections = new S3Connections();
         var config = new AmazonS3Config
         {
             MaxErrorRetry = settings.RetryMax,
             RetryMode = RequestRetryMode.Standard,
-            Timeout = CallLimit,
+            HttpClientFactory = connections,
 
             // Not every service knows the newer checksums. What is sent is under the signature's own hash anyhow.
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
@@ -61,7 +62,7 @@ internal sealed class S3Place : ISnapshotPlace
             config.RegionEndpoint = RegionEndpoint.GetBySystemName(region);
         }
 
-        return new S3Place(new AmazonS3Client(Credentials(), config), settings, bucket, key);
+        return new S3Place(new AmazonS3Client(S3Credentials.Find(region, connections), config), settings, bucket, key);
     }
 
     public Task<PlacedSnapshot?> FindAsync(CancellationToken stop) => CallAsync("look up", async () =>
@@ -81,6 +82,14 @@ internal sealed class S3Place : ISnapshotPlace
         {
             return null;
         }
+        catch (AmazonS3Exception fault) when (fault.StatusCode == HttpStatusCode.Forbidden)
+        {
+            // Without s3:ListBucket, S3 answers 403 for a missing object.
+            _wasLookupDenied = await IsAccessDeniedAsync(stop);
+            if (!_wasLookupDenied)
+                throw;
+            return null;
+        }
     });
 
     public async Task<Stream> ReadAsync(CancellationToken stop)
@@ -94,6 +103,10 @@ internal sealed class S3Place : ISnapshotPlace
             catch (AmazonS3Exception fault) when (fault.StatusCode == HttpStatusCode.NotFound)
             {
                 throw new FileNotFoundException($"{Location}: no such object", Location);
+            }
+            catch (AmazonS3Exception fault) when (fault.StatusCode == HttpStatusCode.Forbidden)
+            {
+                throw new IOException($"{Location}: no such object, or the credentials lack s3:GetObject", fault);
             }
         });
         return new S3ReadStream(ReadFromAsync, found.ContentLength, _settings.RetryMax);
@@ -118,7 +131,7 @@ internal sealed class S3Place : ISnapshotPlace
 
     public async Task PutAsync(SnapshotDraft draft, SnapshotLabel label, CancellationToken stop)
     {
-        PlacedSnapshot? found = await FindAsync(stop);
+        PlacedSnapshot? found = await FindForChangeAsync(stop);
         ForeignSnapshotException.ThrowIfForeign(Location, found, label.OwnerUid);
         if (found is not null)
             return;
@@ -151,7 +164,7 @@ internal sealed class S3Place : ISnapshotPlace
 
     public async Task DeleteAsync(string ownerUid, CancellationToken stop)
     {
-        PlacedSnapshot? found = await FindAsync(stop);
+        PlacedSnapshot? found = await FindForChangeAsync(stop);
         bool isForeign = found is not null && found.OwnerUid != ownerUid;
         if (isForeign)
             return; // uploads under this name may be its owner's as well
@@ -162,20 +175,56 @@ internal sealed class S3Place : ISnapshotPlace
 
     public void Dispose() => _client.Dispose();
 
-    private static AWSCredentials Credentials()
+    /// <summary>The answer to HEAD has no body. Only GET tells a missing permission from invalid credentials.</summary>
+    private async Task<bool> IsAccessDeniedAsync(CancellationToken stop)
     {
-        string? id = Environment.GetEnvironmentVariable("AWS_ACCESS_KEY_ID");
-        string? secret = Environment.GetEnvironmentVariable("AWS_SECRET_ACCESS_KEY");
-        if (string.IsNullOrEmpty(id) || string.IsNullOrEmpty(secret))
+        try
         {
-            throw new CommandFailedException(
-                "s3:// requires the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+            var request = new GetObjectRequest { BucketName = _bucket, Key = _key, ByteRange = new ByteRange(0, 0) };
+            (await _client.GetObjectAsync(request, stop)).Dispose();
+            return false;
+        }
+        catch (AmazonS3Exception fault) when (fault.ErrorCode == "AccessDenied")
+        {
+            return true;
+        }
+    }
+
+    /// <summary>Like <see cref="FindAsync"/>, but never takes an unreadable object for a missing one, which could get
+    /// a backup overwritten. After a 403, a test object next to the snapshot must prove that reading is allowed.
+    /// </summary>
+    private async Task<PlacedSnapshot?> FindForChangeAsync(CancellationToken stop)
+    {
+        PlacedSnapshot? found = await FindAsync(stop);
+        if (found is not null || !_wasLookupDenied)
+            return found;
+        string key = $"{_key}.access-check";
+        await CallAsync("write next to", () => _client.PutObjectAsync(
+            new PutObjectRequest { BucketName = _bucket, Key = key, ContentBody = "kv", UseChunkEncoding = false },
+            stop));
+        try
+        {
+            await CallAsync(
+                "confirm the permission s3:GetObject for", () => _client.GetObjectMetadataAsync(_bucket, key, stop));
+        }
+        finally
+        {
+            await TryDeleteAsync(key, stop);
         }
 
-        string? token = Environment.GetEnvironmentVariable("AWS_SESSION_TOKEN");
-        return string.IsNullOrEmpty(token)
-            ? new BasicAWSCredentials(id, secret)
-            : new SessionAWSCredentials(id, secret, token);
+        return await FindAsync(stop); // The permission may have been granted only just now.
+    }
+
+    private async Task TryDeleteAsync(string key, CancellationToken stop)
+    {
+        try
+        {
+            await _client.DeleteObjectAsync(_bucket, key, stop);
+        }
+        catch (Exception fault) when (IsOfCall(fault))
+        {
+            // Credentials that may not delete can still take snapshots.
+        }
     }
 
     private async Task<string> BeginAsync(SnapshotLabel label, CancellationToken stop)
@@ -220,18 +269,31 @@ internal sealed class S3Place : ISnapshotPlace
             : throw new IOException($"{Location}: the snapshot has {sent} bytes, expected {size}");
     }
 
-    private Task<CompleteMultipartUploadResponse> CompleteAsync(
-        string upload, List<PartETag> parts, CancellationToken stop) =>
-        _client.CompleteMultipartUploadAsync(
-            new CompleteMultipartUploadRequest
-            {
-                BucketName = _bucket,
-                Key = _key,
-                UploadId = upload,
-                PartETags = parts,
-                IfNoneMatch = "*", // where the service knows it, what came there meanwhile is not replaced
-            },
-            stop);
+    private async Task CompleteAsync(string upload, List<PartETag> parts, CancellationToken stop)
+    {
+        var request = new CompleteMultipartUploadRequest
+        {
+            BucketName = _bucket,
+            Key = _key,
+            UploadId = upload,
+            PartETags = parts,
+            IfNoneMatch = "*", // An object that appeared during the upload must not be replaced.
+        };
+        try
+        {
+            await _client.CompleteMultipartUploadAsync(request, stop);
+        }
+        catch (AmazonS3Exception fault) when (
+            fault.StatusCode == HttpStatusCode.NotImplemented || fault.ErrorCode == "NotImplemented")
+        {
+            // Without conditional writes, the best protection is to look again just before writing.
+            request.IfNoneMatch = null;
+            if (await FindForChangeAsync(stop) is null)
+                await _client.CompleteMultipartUploadAsync(request, stop);
+            else
+                await AbortAsync(upload);
+        }
+    }
 
     private async Task AbortAsync(string upload)
     {
@@ -282,6 +344,7 @@ internal sealed class S3Place : ISnapshotPlace
 
     private static bool IsOfCall(Exception fault) =>
         fault is AmazonServiceException or AmazonClientException or WebException or HttpRequestException
+            or TimeoutException or OperationCanceledException { InnerException: TimeoutException }
             or ArgumentOutOfRangeException; // the library's own, about headers that are not as it expects them
 
     private static bool IsBucketMissing(AmazonS3Exception fault) => fault.ErrorCode == "NoSuchBucket";

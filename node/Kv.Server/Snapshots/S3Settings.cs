@@ -1,7 +1,6 @@
 namespace Kv.Server.Snapshots;
 
-/// <summary>How a service that speaks S3 is reached. Who calls is in the environment: AWS_ACCESS_KEY_ID,
-/// AWS_SECRET_ACCESS_KEY and, if need be, AWS_SESSION_TOKEN.</summary>
+/// <summary>How to reach an S3 service. For credentials, see <see cref="S3Credentials"/>.</summary>
 /// <param name="Endpoint">URL of the service; null for that of AWS.</param>
 /// <param name="Region">Null for us-east-1.</param>
 internal sealed record S3Settings(string? Endpoint, string? Region)

@@ -22,9 +22,10 @@ public abstract class S3Store : ApiModel
     [Description("Region used to sign requests. Defaults to us-east-1.")]
     public string? Region { get; set; }
 
-    [Required]
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey.")]
-    public string CredentialsSecret { get; set; } = "";
+    [Description(
+        "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally " +
+        "sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account.")]
+    public string? CredentialsSecret { get; set; }
 }

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Crds;
+using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Api;
 
@@ -37,6 +38,16 @@ public sealed class SnapshotScheduleSpec : ApiModel
     [Length(2, 8)]
     [Description("Time limit for each snapshot, such as 90m, 2h or 1d. Defaults to 1h.")]
     public string? Deadline { get; set; }
+
+    [Description(
+        "Requests and limits of the cluster's snapshot Jobs. Defaults to the members' CPU and memory limits, with " +
+        "requests of 100m and 128Mi.")]
+    public V1ResourceRequirements? Resources { get; set; }
+
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 253)]
+    [Description("Service account of the cluster's snapshot Jobs. Defaults to spec.scheduling.serviceAccountName.")]
+    public string? ServiceAccountName { get; set; }
 
     [Required]
     [Description("Where to store scheduled snapshots. Set either persistentVolumeClaim or s3.")]

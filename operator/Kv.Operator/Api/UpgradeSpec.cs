@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Crds;
+using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Api;
 
@@ -14,6 +15,9 @@ public sealed class UpgradeSpec : ApiModel
 
     [Description("Where to store the pre-upgrade snapshot. Defaults to spec.snapshots.destination.")]
     public SnapshotDestination? Destination { get; set; }
+
+    [Description("Requests and limits of the pre-upgrade snapshot's Jobs. Defaults to spec.snapshots.resources.")]
+    public V1ResourceRequirements? Resources { get; set; }
 }
 
 public sealed class KvUpgradeSnapshotStatus : ApiModel

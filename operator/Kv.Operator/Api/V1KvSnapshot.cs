@@ -13,6 +13,7 @@ namespace Kv.Operator.Api;
 [GenericAdditionalPrinterColumn(".status.size", "Size", "integer")]
 [GenericAdditionalPrinterColumn(".status.verified", "Verified", "boolean")]
 [GenericAdditionalPrinterColumn(".metadata.creationTimestamp", "Age", "date")]
+[GenericAdditionalPrinterColumn(".status.message", "Message", "string")]
 [Description("A point-in-time backup of a KvCluster. Creating a KvSnapshot takes the snapshot.")]
 public sealed class V1KvSnapshot : CustomKubernetesEntity<KvSnapshotSpec, KvSnapshotStatus>;
 
@@ -32,13 +33,25 @@ public sealed class KvSnapshotSpec : ApiModel
     public SnapshotDestination Destination { get; set; } = new();
 
     [Default]
-    [Description("Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted.")]
+    [Description(
+        "Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted. The file is always kept " +
+        "if the KvSnapshot is deleted with its namespace, CRD, owner or Helm release.")]
     public SnapshotDeletion DeletionPolicy { get; set; } = SnapshotDeletion.Retain;
 
     [Pattern(Patterns.Span)]
     [Length(2, 8)]
     [Description("Time limit for taking the snapshot, such as 90m, 2h or 1d. Defaults to 1h.")]
     public string? Deadline { get; set; }
+
+    [Description("Requests and limits of this snapshot's Jobs. Defaults to the cluster's spec.snapshots.resources.")]
+    public V1ResourceRequirements? Resources { get; set; }
+
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 253)]
+    [Description(
+        "Service account of this snapshot's Jobs. Defaults to the cluster's spec.snapshots.serviceAccountName, or " +
+        "else to the members' service account.")]
+    public string? ServiceAccountName { get; set; }
 }
 
 public enum SnapshotDeletion

@@ -115,7 +115,7 @@ public sealed class OperatorProcess(
             Informer = cached.Clusters,
         };
         runtime.AddController(controller, how, builder => builder
-            .AddFinalizer(Names.Finalizer, controller)
+            .AddFinalizer(Names.Finalizer, new UninstallGuard(client, controller))
             .Watches<V1Pod>(cached.Parts, CachedObjects.ClusterOf)
             .Watches<V1PersistentVolumeClaim>(cached.Parts, CachedObjects.ClusterOf)
             .Watches<V1Service>(cached.PresentParts, CachedObjects.ClusterOf)

@@ -9,7 +9,7 @@ public static class S3Access
     private const string AccessKeyId = "accessKeyId";
     private const string SecretAccessKey = "secretAccessKey";
 
-    /// <summary>What such a Secret has.</summary>
+    /// <summary>The keys that the Secret must have.</summary>
     public static IReadOnlyList<string> SecretKeys { get; } = [AccessKeyId, SecretAccessKey];
 
     public static IEnumerable<string> Flags(string? endpoint, string? region)
@@ -20,18 +20,23 @@ public static class S3Access
             yield return $"--s3-region={region}";
     }
 
-    /// <param name="secret">Its name; null for a snapshot that is in no store.</param>
+    /// <param name="secret">Its name; null for a volume, or with workload identity.</param>
     public static IEnumerable<V1EnvVar> Variables(string? secret)
     {
         if (secret is null)
             yield break;
         yield return FromSecret("AWS_ACCESS_KEY_ID", secret, AccessKeyId);
         yield return FromSecret("AWS_SECRET_ACCESS_KEY", secret, SecretAccessKey);
+        yield return FromSecret("AWS_SESSION_TOKEN", secret, "sessionToken", isOptional: true);
+        yield return FromSecret("S3_CA_PEM", secret, "ca.crt", isOptional: true);
     }
 
-    private static V1EnvVar FromSecret(string variable, string secret, string key) => new()
+    private static V1EnvVar FromSecret(string variable, string secret, string key, bool? isOptional = null) => new()
     {
         Name = variable,
-        ValueFrom = new V1EnvVarSource { SecretKeyRef = new V1SecretKeySelector { Name = secret, Key = key } },
+        ValueFrom = new V1EnvVarSource
+        {
+            SecretKeyRef = new V1SecretKeySelector { Name = secret, Key = key, Optional = isOptional },
+        },
     };
 }

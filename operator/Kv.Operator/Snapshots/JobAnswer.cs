@@ -12,24 +12,58 @@ public sealed record JobAnswer(long? Revision, long? Size, string? Sha256, bool 
 {
     private static readonly JsonSerializerOptions Form = new() { PropertyNameCaseInsensitive = true };
 
-    public static JobAnswer Of(IEnumerable<V1Pod> pods, V1Job job)
+    /// <summary>Whether our container exited with code 0. With a sidecar, the Job never completes.</summary>
+    public bool HasSucceeded { get; private init; }
+
+    public bool HasPods { get; private init; }
+
+    /// <summary>A pod in which our container has exited while a sidecar still runs.</summary>
+    public V1Pod? LingeringPod { get; private init; }
+
+    /// <param name="warnings">Warning events of the namespace.</param>
+    public static JobAnswer Of(IEnumerable<V1Pod> pods, V1Job job, IEnumerable<Corev1Event> warnings)
     {
         V1Pod[] own = [.. pods.Where(pod => pod.IsOwnedBy(job)).OrderBy(pod => pod.CreationTimestamp())];
-        string? trouble = null;
-        foreach (V1Pod pod in own)
+        V1Pod? succeeded = own.FirstOrDefault(pod => StateOf(pod)?.Terminated is { ExitCode: 0 });
+        Message? result = succeeded is null ? null : Read(StateOf(succeeded)!.Terminated!.Message);
+        string? trouble = own.Length == 0
+            ? LastWarning(warnings, job.Uid(), "its pod cannot be created")
+            : own.Select(pod => TroubleOf(pod) ?? WarningOf(pod, warnings)).LastOrDefault(each => each is not null);
+        return new JobAnswer(result?.Revision, result?.Size, result?.Sha256, result?.Verified == true, trouble)
         {
-            V1ContainerState? state = pod.Status.ContainerStatuses?.FirstOrDefault()?.State;
-            Message? message = Read(state?.Terminated?.Message);
-            if (message is { Revision: not null, Error: null } && state!.Terminated!.ExitCode == 0)
-                return new JobAnswer(message.Revision, message.Size, message.Sha256, message.Verified == true, null);
-            trouble = message?.Error ?? TroubleOf(pod, state) ?? trouble;
-        }
-
-        return new JobAnswer(null, null, null, false, trouble);
+            HasSucceeded = succeeded is not null,
+            HasPods = own.Length > 0,
+            LingeringPod = own.FirstOrDefault(IsLingering),
+        };
     }
 
-    private static string? TroubleOf(V1Pod pod, V1ContainerState? state)
+    private static V1ContainerState? StateOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == SnapshotJob.Container)?.State;
+
+    private static bool IsLingering(V1Pod pod) =>
+        pod.DeletionTimestamp() is null && StateOf(pod)?.Terminated is not null &&
+        pod.Status.ContainerStatuses!.Any(each => each.State?.Terminated is null);
+
+    /// <summary>Only events report a volume that cannot be attached or mounted.</summary>
+    private static string? WarningOf(V1Pod pod, IEnumerable<Corev1Event> warnings) =>
+        StateOf(pod) is null or { Waiting: not null } ? LastWarning(warnings, pod.Uid(), "its pod cannot start") : null;
+
+    private static string? LastWarning(IEnumerable<Corev1Event> warnings, string uid, string effect) =>
+        warnings.Where(each => each.InvolvedObject.Uid == uid)
+            .Where(each => each.Reason is not ("FailedScheduling" or "BackoffLimitExceeded" or "DeadlineExceeded"))
+            .MaxBy(each => each.LastTimestamp ?? each.EventTime) is { } last
+            ? $"{effect} ({last.Reason}): {last.Message}"
+            : null;
+
+    private static string? TroubleOf(V1Pod pod)
     {
+        V1ContainerState? state = StateOf(pod);
+        if (pod.Status is { Phase: "Failed", Message.Length: > 0 })
+            return $"its pod was stopped ({pod.Status.Reason}): {pod.Status.Message}";
+        if (state?.Terminated?.Reason == "OOMKilled")
+            return "its container ran out of memory (OOMKilled). Raise the memory limit in the snapshot's resources";
+        if (Read(state?.Terminated?.Message)?.Error is { } error)
+            return error;
         if (state?.Terminated is { ExitCode: not 0 } ended)
         {
             return ContainerError.Of(ended.Message) is { Length: > 0 } text

@@ -9,6 +9,8 @@ namespace Kv.Operator.Snapshots;
 /// restricted profile, and answer in their termination message.</summary>
 public static class SnapshotJob
 {
+    public const string Container = "snapshot";
+
     public static readonly TimeSpan DefaultDeadline = TimeSpan.FromHours(1);
 
     private const string MessageFile = "/dev/termination-log";
@@ -128,14 +130,22 @@ public static class SnapshotJob
                 BackoffLimit = RetryMax,
                 Template = new V1PodTemplateSpec
                 {
-                    Metadata = new V1ObjectMeta { Labels = new Dictionary<string, string>(labels) },
-                    Spec = Pod(layout, site),
+                    Metadata = new V1ObjectMeta
+                    {
+                        Labels = labels.UnionBy(UserLabels(layout), each => each.Key).ToDictionary(),
+                        Annotations = layout.Spec.PodMetadata?.Annotations,
+                    },
+                    Spec = Pod(snapshot, layout, site),
                 },
             },
         };
     }
 
-    private static V1PodSpec Pod(ClusterLayout layout, SnapshotSite site) => new()
+    // The labels that identify members are left out, so that the Job's pod is never taken for one.
+    private static IEnumerable<KeyValuePair<string, string>> UserLabels(ClusterLayout layout) =>
+        layout.Spec.PodMetadata?.Labels?.Where(each => !layout.Labels().ContainsKey(each.Key)) ?? [];
+
+    private static V1PodSpec Pod(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotSite site) => new()
     {
         RestartPolicy = "Never",
         AutomountServiceAccountToken = false,
@@ -143,12 +153,18 @@ public static class SnapshotJob
         ImagePullSecrets = layout.Spec.ImagePullSecrets,
         NodeSelector = layout.Spec.Scheduling?.NodeSelector,
         Tolerations = layout.Spec.Scheduling?.Tolerations,
+        PriorityClassName = layout.Spec.Scheduling?.PriorityClassName,
+        ServiceAccountName = snapshot.Spec.ServiceAccountName ?? layout.Spec.Snapshots?.ServiceAccountName ??
+            layout.Spec.Scheduling?.ServiceAccountName,
+
+        // The members' anti-affinity would keep the Job off every node that runs a member.
+        Affinity = Spread.Affinity(layout)?.NodeAffinity is { } nodes ? new V1Affinity { NodeAffinity = nodes } : null,
         SecurityContext = RestrictedProfile.OfPod(),
         Containers =
         [
             new V1Container
             {
-                Name = "snapshot",
+                Name = Container,
                 Image = layout.SettledImage,
                 ImagePullPolicy = layout.Spec.ImagePullPolicy.ToString(),
                 Env =

@@ -25,7 +25,8 @@ public sealed class SnapshotReconciler(
     private static readonly TimeSpan AtOnce = TimeSpan.FromMilliseconds(50);
 
     private readonly SnapshotObstacles _obstacles = new(client);
-    private readonly SnapshotRemoval _removal = new(client, events, defaults);
+    private readonly SnapshotRemoval _removal = new(client, events, defaults, clock);
+    private readonly JobRunner _jobs = new(client, clock);
 
     /// <returns>When to look again though nothing is heard; null for never.</returns>
     /// <exception cref="KubernetesException">The API refused something; to be tried again later.</exception>
@@ -98,12 +99,8 @@ public sealed class SnapshotReconciler(
             snapshot, SnapshotReport.Running, "Running", $"The Job {job.Name()} is taking the snapshot.", stop);
         try
         {
-            await client.CreateAsync(job, new WriteOptions { FieldManager = Names.FieldManager }, stop);
+            await _jobs.StartAsync(job, snapshot, layout, stop);
             return Recheck;
-        }
-        catch (KubernetesException there) when (there.IsAlreadyExists)
-        {
-            return Soon;
         }
         catch (KubernetesException refused) when (
             refused.IsInvalid || refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
@@ -122,32 +119,31 @@ public sealed class SnapshotReconciler(
             return await AwaitAsync(snapshot, "ForeignObject", message, stop);
         }
 
-        IList<V1Pod> pods = await client.ListAsync<V1Pod>(
-            snapshot.Namespace(), $"{SnapshotNames.JobLabel}={job.Name()}", stop);
-        var answer = JobAnswer.Of(pods, job);
+        JobAnswer answer = await _jobs.ReadAsync(job, stop);
         if (answer.Revision is not null)
-            return await FinishAsync(snapshot, answer, stop);
+            return await FinishAsync(snapshot, job, answer, stop);
+        string? trouble = answer.Trouble ?? (answer.HasPods ? null : SnapshotReport.TroubleOf(snapshot));
         if (SnapshotJob.FailureOf(job) is { } failed)
         {
             string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
-            string why = answer.Trouble ?? failed.Message ?? "its Job reported no reason";
+            string why = trouble ?? failed.Message ?? "its Job reported no reason";
             await ReportAsync(snapshot, SnapshotReport.Failed, reason, $"The snapshot failed: {why}", stop);
             return null;
         }
 
         if (!SnapshotJob.IsComplete(job))
         {
-            string message = answer.Trouble is { } trouble
-                ? $"The Job {job.Name()} has not succeeded yet: {trouble}"
+            string message = trouble is not null
+                ? SnapshotReport.Troubled(job, trouble)
                 : $"The Job {job.Name()} is taking the snapshot.";
             await ReportAsync(snapshot, SnapshotReport.Running, "Running", message, stop);
+            await _jobs.RetryAsync(answer, stop);
             return Recheck;
         }
 
         await ReportAsync(
             snapshot, SnapshotReport.Verifying, "Verifying", "The Job has finished. Waiting for its result.", stop);
-        bool isLost = !pods.Any(pod => pod.IsOwnedBy(job));
-        if (isLost)
+        if (!answer.HasPods)
         {
             // With its pods its answer is gone; another Job finds what it has done.
             await client.DeleteAsync(job, "Background", stop);
@@ -156,7 +152,8 @@ public sealed class SnapshotReconciler(
         return Soon;
     }
 
-    private async Task<TimeSpan?> FinishAsync(V1KvSnapshot snapshot, JobAnswer answer, CancellationToken stop)
+    private async Task<TimeSpan?> FinishAsync(
+        V1KvSnapshot snapshot, V1Job job, JobAnswer answer, CancellationToken stop)
     {
         await ReportAsync(
             snapshot,
@@ -172,6 +169,8 @@ public sealed class SnapshotReconciler(
                 status.Verified = answer.IsVerified;
                 status.Location = SnapshotSite.Of(snapshot).Location;
             });
+        if (answer.LingeringPod is not null)
+            await client.DeleteAsync(job, "Background", stop); // Its sidecar would hold the volume until the deadline.
         return null;
     }
 

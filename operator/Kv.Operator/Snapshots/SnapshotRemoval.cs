@@ -1,3 +1,4 @@
+using System.Net;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Models;
@@ -6,14 +7,21 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>The end of a KvSnapshot whose snapshot is to be deleted where it is kept: first whoever may still be
-/// writing it ends, then a Job deletes it, then the object is let go.</summary>
-internal sealed class SnapshotRemoval(IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults)
+/// <summary>Finalizes a KvSnapshot: stops the Job that may still write the file, has another Job delete the file, then
+/// removes the finalizer. The file is kept unless the deletion was aimed at this KvSnapshot itself.</summary>
+internal sealed class SnapshotRemoval(
+    IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
+    private const string HelmRelease = "meta.helm.sh/release-name";
+
+    /// <summary>Time for the cache of every API server to show that a CRD is terminating.</summary>
+    private static readonly TimeSpan CacheDelay = TimeSpan.FromSeconds(3);
+
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
 
     private readonly SnapshotObstacles _obstacles = new(client);
+    private readonly JobRunner _jobs = new(client, clock);
 
     /// <returns>When to look again; null once the object has been let go.</returns>
     public async Task<TimeSpan?> AdvanceAsync(V1KvSnapshot snapshot, CancellationToken stop)
@@ -23,7 +31,42 @@ internal sealed class SnapshotRemoval(IKubernetesClient client, ISnapshotEvents 
         if (await EndTakingAsync(snapshot, stop))
             return Soon;
         bool isToStay = snapshot.Spec.DeletionPolicy == SnapshotDeletion.Retain || snapshot.Status?.StartedAt is null;
-        return isToStay ? await LetGoAsync(snapshot, stop) : await DeleteAsync(snapshot, stop);
+        if (isToStay)
+            return await LetGoAsync(snapshot, stop);
+        if (clock.GetUtcNow().UtcDateTime - snapshot.DeletionTimestamp() < CacheDelay)
+            return Soon;
+
+        try
+        {
+            V1KvCluster? cluster =
+                await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), stop);
+            if (await FindReasonToKeepAsync(snapshot, cluster, stop) is not { } reason)
+                return await DeleteAsync(snapshot, new ClusterLayout(cluster ?? new V1KvCluster(), defaults), stop);
+            events.Publish(snapshot, isWarning: false, "SnapshotRetained",
+                $"The file {SnapshotSite.Of(snapshot).Location} is kept because {reason}.");
+            return await LetGoAsync(snapshot, stop);
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
+        {
+            return Block(snapshot, $"The API server rejected a request: {refused.Status.Message}.");
+        }
+    }
+
+    private async Task<string?> FindReasonToKeepAsync(
+        V1KvSnapshot snapshot, V1KvCluster? cluster, CancellationToken stop)
+    {
+        // A deletion by Helm or by the garbage collector looks the same as one by a person.
+        if (snapshot.GetAnnotation(HelmRelease) is { } release)
+            return $"the KvSnapshot belongs to the Helm release {release}";
+        bool hasLiveOwner = cluster is not null && cluster.DeletionTimestamp() is null && snapshot.IsOwnedBy(cluster);
+        if (!hasLiveOwner && snapshot.OwnerReferences() is [var owner, ..])
+            return $"the KvSnapshot may have been deleted with its owner, the {owner.Kind} {owner.Name}";
+        return await DeletionProbe.AskAsync(client, snapshot, stop) switch
+        {
+            DeletionScope.Definition => "the KvSnapshot CRD is being deleted",
+            DeletionScope.Namespace => "the namespace is being deleted",
+            _ => null,
+        };
     }
 
     /// <returns>Whether there is still somebody to be waited for.</returns>
@@ -41,7 +84,7 @@ internal sealed class SnapshotRemoval(IKubernetesClient client, ISnapshotEvents 
         return true;
     }
 
-    private async Task<TimeSpan?> DeleteAsync(V1KvSnapshot snapshot, CancellationToken stop)
+    private async Task<TimeSpan?> DeleteAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
     {
         V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.DeleteJobOf(snapshot), snapshot.Namespace(), stop);
         if (job is not null)
@@ -50,38 +93,9 @@ internal sealed class SnapshotRemoval(IKubernetesClient client, ISnapshotEvents 
         (string Reason, string Message)? obstacle = await _obstacles.FindAtPlaceAsync(snapshot, stop);
         if (obstacle?.Reason == "ClaimMissing")
             return await LetGoAsync(snapshot, stop); // the volume took it along
-
-        V1KvCluster? cluster =
-            await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), stop);
-        var layout = new ClusterLayout(cluster ?? new V1KvCluster(), defaults);
-
-        // A namespace that is ending may have lost the Secret first. Only what it refuses tells that it is ending: an
-        // operator of some namespaces may not read them. So what could not work is tried all the same, and not made.
-        var options = new WriteOptions { FieldManager = Names.FieldManager, DryRun = obstacle is not null };
-        try
-        {
-            await client.CreateAsync(SnapshotJob.Delete(snapshot, layout), options, stop);
-        }
-        catch (KubernetesException there) when (there.IsAlreadyExists)
-        {
-            return Soon;
-        }
-        catch (KubernetesException ending) when (IsNamespaceEnding(ending))
-        {
-            return await LetGoAsync(snapshot, stop); // nothing can be made here any more, and nothing is to be held
-        }
-        catch (KubernetesException refused) when (refused.IsForbidden)
-        {
-            obstacle ??= ("NotAllowed", $"The API server rejected the deletion Job: {refused.Status.Message}.");
-        }
-
         if (obstacle is { } found)
-        {
-            events.Publish(snapshot, isWarning: true, "DeletionBlocked",
-                "The snapshot file cannot be deleted. " +
-                $"{found.Message} To delete the KvSnapshot and keep the file, set spec.deletionPolicy to Retain.");
-        }
-
+            return Block(snapshot, found.Message);
+        await _jobs.StartAsync(SnapshotJob.Delete(snapshot, layout), snapshot, layout, stop);
         return Recheck;
     }
 
@@ -89,20 +103,33 @@ internal sealed class SnapshotRemoval(IKubernetesClient client, ISnapshotEvents 
     {
         if (!job.IsOwnedBy(snapshot))
             return Recheck;
-        if (SnapshotJob.IsComplete(job))
+        JobAnswer answer = await _jobs.ReadAsync(job, stop);
+        if (answer.HasSucceeded || SnapshotJob.IsComplete(job))
         {
             events.Publish(snapshot, isWarning: false, "SnapshotDeleted",
                 $"The snapshot was deleted: {SnapshotSite.Of(snapshot).Location}");
             return await LetGoAsync(snapshot, stop);
         }
 
-        if (SnapshotJob.FailureOf(job) is null)
-            return Recheck;
-        IList<V1Pod> pods = await client.ListAsync<V1Pod>(
-            snapshot.Namespace(), $"{SnapshotNames.JobLabel}={job.Name()}", stop);
+        if (SnapshotJob.FailureOf(job) is not { } failed)
+        {
+            await _jobs.RetryAsync(answer, stop);
+            return answer.Trouble is { } trouble
+                ? Block(snapshot, $"{SnapshotReport.Troubled(job, trouble)}.")
+                : Recheck;
+        }
+
         events.Publish(snapshot, isWarning: true, "DeletionFailed",
-            $"The snapshot could not be deleted: {JobAnswer.Of(pods, job).Trouble}");
+            $"The snapshot could not be deleted: {answer.Trouble ?? failed.Message}");
         return TimeSpan.FromMinutes(1); // the Job is made again when its time is over
+    }
+
+    private TimeSpan Block(V1KvSnapshot snapshot, string cause)
+    {
+        events.Publish(snapshot, isWarning: true, "DeletionBlocked",
+            "The snapshot file cannot be deleted. " +
+            $"{cause} To delete the KvSnapshot and keep the file, set spec.deletionPolicy to Retain.");
+        return Recheck;
     }
 
     private async Task<TimeSpan?> LetGoAsync(V1KvSnapshot snapshot, CancellationToken stop)
@@ -120,8 +147,4 @@ internal sealed class SnapshotRemoval(IKubernetesClient client, ISnapshotEvents 
 
         return null;
     }
-
-    private static bool IsNamespaceEnding(KubernetesException refused) =>
-        refused.IsForbidden &&
-        refused.Causes.Any(cause => cause.Reason == StatusReason.NamespaceTerminating);
 }

@@ -14,6 +14,15 @@ public static class SnapshotReport
     public const string Done = "Done";
     public const string Failed = "Failed";
 
+    private const string TroubleMarker = " has not succeeded yet: ";
+
+    /// <summary>The message of a running snapshot whose Job has a problem.</summary>
+    public static string Troubled(V1Job job, string trouble) => $"The Job {job.Name()}{TroubleMarker}{trouble}";
+
+    /// <summary>The problem that was last reported with <see cref="Troubled"/>, if any.</summary>
+    public static string? TroubleOf(V1KvSnapshot snapshot) =>
+        snapshot.Status?.Message?.Split(TroubleMarker, 2) is [_, var trouble] ? trouble : null;
+
     /// <summary>Whether it stays as it is.</summary>
     public static bool IsOver(V1KvSnapshot snapshot) => snapshot.Status?.Phase is Done or Failed;
 

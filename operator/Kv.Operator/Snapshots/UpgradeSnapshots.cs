@@ -33,6 +33,7 @@ public static class UpgradeSnapshots
             Cluster = layout.Name,
             Destination = KubernetesJson.Clone(layout.UpgradeDestination!),
             Deadline = layout.Spec.Snapshots?.Deadline,
+            Resources = layout.Spec.Upgrade?.Resources,
             DeletionPolicy = SnapshotDeletion.Delete,
         },
     };
@@ -60,7 +61,8 @@ public static class UpgradeSnapshots
             snapshot.GetAnnotation(SnapshotNames.AskedAt) == TimeConverter.ToText(asked.At.UtcDateTime);
         bool isOver = SnapshotReport.IsOver(snapshot) || snapshot.DeletionTimestamp() is not null;
         bool isGood = SnapshotReport.IsGood(snapshot) && snapshot.DeletionTimestamp() is null;
-        bool isWaiting = snapshot.Status?.Phase == SnapshotReport.Pending;
+        bool isWaiting =
+            snapshot.Status?.Phase == SnapshotReport.Pending || SnapshotReport.TroubleOf(snapshot) is not null;
         return new UpgradeSnapshotFound(isOurs)
         {
             Uid = snapshot.Uid(),

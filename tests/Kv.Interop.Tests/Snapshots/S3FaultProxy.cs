@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Security.Cryptography.X509Certificates;
 using Kv.Interop.Tests.Processes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -23,8 +24,9 @@ internal sealed class S3FaultProxy : IAsyncDisposable
     private readonly Random _random;
     private readonly Lock _gate = new();
 
-    private S3FaultProxy(string store, int seed)
+    private S3FaultProxy(string store, int seed, Func<string, X509Certificate2>? certificate)
     {
+        Url = $"{(certificate is null ? "http" : "https")}://{Address}";
         _random = new Random(seed);
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false, UseProxy = false };
         _store = new HttpClient(handler) { BaseAddress = new Uri($"http://{store}") };
@@ -34,7 +36,11 @@ internal sealed class S3FaultProxy : IAsyncDisposable
         {
             kestrel.Limits.MaxRequestBodySize = null;
             kestrel.Limits.MinRequestBodyDataRate = null;
-            kestrel.Listen(IPEndPoint.Parse(Address));
+            kestrel.Listen(IPEndPoint.Parse(Address), listener =>
+            {
+                if (certificate is not null)
+                    listener.UseHttps(certificate(new Uri(Url).Host));
+            });
         });
         _site = builder.Build();
         _site.Run(ServeAsync);
@@ -43,7 +49,10 @@ internal sealed class S3FaultProxy : IAsyncDisposable
     /// <summary>"host:port".</summary>
     public string Address { get; } = Loopback.NextAddress();
 
-    public string Url => $"http://{Address}";
+    public string Url { get; }
+
+    /// <summary>Answers a request instead of the store, unless it returns null.</summary>
+    public Func<HttpRequest, Task<IResult?>> Intercept { get; set; } = _ => Task.FromResult<IResult?>(null);
 
     /// <summary>Of a hundred requests, how many something befalls.</summary>
     public int FaultPercent { get; set; }
@@ -57,9 +66,11 @@ internal sealed class S3FaultProxy : IAsyncDisposable
     /// <summary>What befell which request, in order.</summary>
     public List<string> Story { get; } = [];
 
-    public static async Task<S3FaultProxy> StartAsync(S3Server server, int seed)
+    /// <param name="certificate">Issues a certificate for the proxy's host; null for plain HTTP.</param>
+    public static async Task<S3FaultProxy> StartAsync(
+        S3Server server, int seed, Func<string, X509Certificate2>? certificate = null)
     {
-        var proxy = new S3FaultProxy(server.Address, seed);
+        var proxy = new S3FaultProxy(server.Address, seed, certificate);
         await proxy._site.StartAsync();
         return proxy;
     }
@@ -75,7 +86,10 @@ internal sealed class S3FaultProxy : IAsyncDisposable
         try
         {
             await OnRequest(context.Request);
-            await ServeAsync(context, NextFault(context.Request));
+            if (await Intercept(context.Request) is { } result)
+                await result.ExecuteAsync(context);
+            else
+                await ServeAsync(context, NextFault(context.Request));
         }
         catch (Exception gone) when (gone is HttpRequestException or IOException or OperationCanceledException)
         {

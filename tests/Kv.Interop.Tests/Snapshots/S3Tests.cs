@@ -221,6 +221,8 @@ public sealed class S3Tests(ITestOutputHelper output)
     {
         ["AWS_ACCESS_KEY_ID"] = id,
         ["AWS_SECRET_ACCESS_KEY"] = S3rver.Secret,
+        ["AWS_ROLE_ARN"] = "",
+        ["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "",
     };
 
     private static Process Start(string[] arguments)

@@ -124,8 +124,8 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
             ["spec.destination.s3.bucket", "should match"] },
         { "{ cluster: demo, destination: { s3: { bucket: bbb, credentialsSecret: s, endpoint: minio } } }",
             ["spec.destination.s3.endpoint", "should match '^https?://"] },
-        { "{ cluster: demo, destination: { s3: { bucket: bbb } } }",
-            ["spec.destination.s3.credentialsSecret", "Required value"] },
+        { "{ cluster: demo, destination: { s3: { credentialsSecret: s } } }",
+            ["spec.destination.s3.bucket", "Required value"] },
     };
 
     /// <summary>What an existing cluster may not become.</summary>

@@ -144,6 +144,7 @@ public sealed class RightsTests : IAsyncLifetime
         await ChangeAsync(path, """{ "spec": { "options": { "logLevel": "Error" } } }""");
         await UntilReadyAsync(path, run);
         await UntilHeardAsync(run, ("patch", "events.k8s.io", "events"));
+        await ChangeAsync(path, """{ "spec": { "storage": { "retention": { "whenDeleted": "Delete" } } } }""");
         await _sandbox.Client.DeleteAsync(path + "/full");
         await UntilAsync(run, "be gone", async () => await _sandbox.Client.FindAsync(path + "/full") is null);
     }

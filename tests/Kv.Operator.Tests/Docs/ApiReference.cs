@@ -88,7 +88,10 @@ internal static class ApiReference
     private sealed record Field(string Path, V1JSONSchemaProps Schema, bool IsRequired)
     {
         private static readonly string[] OfKubernetes =
-            ["spec.resources.", "spec.scheduling.tolerations[].", "spec.imagePullSecrets[]."];
+        [
+            "spec.resources.", "spec.snapshots.resources.", "spec.upgrade.resources.",
+            "spec.scheduling.tolerations[].", "spec.imagePullSecrets[].",
+        ];
 
         private bool IsOfKubernetes => OfKubernetes.Any(each => Path.StartsWith(each, StringComparison.Ordinal));
 

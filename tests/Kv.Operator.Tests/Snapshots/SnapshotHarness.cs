@@ -50,6 +50,12 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>Whether Jobs come to their end.</summary>
     public bool DoJobsFail { get; set; }
 
+    /// <summary>If set, Jobs get no pod.</summary>
+    public bool AreJobsStuck { get; set; }
+
+    /// <summary>If set, pods get a container that never exits, so their Jobs never end.</summary>
+    public bool HasSidecar { get; set; }
+
     public IReadOnlyList<V1KvSnapshot> Snapshots => Api.All<V1KvSnapshot>();
 
     public V1KvSnapshot Only => Assert.Single(Snapshots);
@@ -131,7 +137,8 @@ internal sealed class SnapshotHarness : IDisposable
     {
         foreach (V1Job job in Api.All<V1Job>())
         {
-            if (job.Status?.Conditions is not { Count: > 0 })
+            bool hasPod = Api.All<V1Pod>().Any(pod => pod.IsOwnedBy(job));
+            if (!AreJobsStuck && !hasPod && job.Status?.Conditions is not { Count: > 0 })
                 Run(job);
         }
     }
@@ -148,7 +155,12 @@ internal sealed class SnapshotHarness : IDisposable
         else if (Kept.GetValueOrDefault(ValueOf(args, "--at")) == owner)
             Kept.Remove(ValueOf(args, "--at"));
 
-        Api.Add(PodOf(job, message));
+        V1Pod pod = PodOf(job, message);
+        if (HasSidecar)
+            pod.Status.ContainerStatuses!.Insert(0, new() { Name = "istio-proxy", State = new() { Running = new() } });
+        Api.Add(pod);
+        if (HasSidecar)
+            return;
         Api.Change<V1Job>(job.Name(), done => done.Status = new V1JobStatus
         {
             Conditions = [new V1JobCondition { Type = DoJobsFail ? "Failed" : "Complete", Status = "True" }],
@@ -177,6 +189,7 @@ internal sealed class SnapshotHarness : IDisposable
             [
                 new V1ContainerStatus
                 {
+                    Name = SnapshotJob.Container,
                     State = new V1ContainerState
                     {
                         Terminated = new V1ContainerStateTerminated

@@ -11,7 +11,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: { name: kv-operator }
 rules:
-- { apiGroups: [kvoperator.io], resources: [kvclusters], verbs: [get, list, watch, update, patch] }
+- { apiGroups: [kvoperator.io], resources: [kvclusters], verbs: [get, list, watch, create, update, patch] }
 - { apiGroups: [kvoperator.io], resources: [kvclusters/status, kvclusters/finalizers], verbs: [update] }
 - { apiGroups: [kvoperator.io], resources: [kvsnapshots], verbs: [get, list, watch, create, update, delete] }
 - { apiGroups: [kvoperator.io], resources: [kvsnapshots/status, kvsnapshots/finalizers], verbs: [update] }
@@ -21,6 +21,7 @@ rules:
 - { apiGroups: [""], resources: [services], verbs: [get, list, watch, create, patch] }
 - { apiGroups: [""], resources: [nodes], verbs: [get, list] }
 - { apiGroups: [""], resources: [persistentvolumes], verbs: [get] }
+- { apiGroups: [""], resources: [events], verbs: [list] }
 - { apiGroups: [events.k8s.io], resources: [events], verbs: [create, patch] }
 - { apiGroups: [cert-manager.io], resources: [certificates], verbs: [get, create, patch] }
 - { apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, watch, create, patch, delete] }

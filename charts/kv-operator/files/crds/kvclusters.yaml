@@ -139,7 +139,6 @@ spec:
                             type: object
                             required:
                             - bucket
-                            - credentialsSecret
                             - key
                             properties:
                               bucket:
@@ -149,7 +148,7 @@ spec:
                                 maxLength: 63
                                 pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                               credentialsSecret:
-                                description: Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey.
+                                description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -542,7 +541,6 @@ spec:
                         type: object
                         required:
                         - bucket
-                        - credentialsSecret
                         properties:
                           bucket:
                             description: Name of the bucket. The bucket must already exist.
@@ -551,7 +549,7 @@ spec:
                             maxLength: 63
                             pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                           credentialsSecret:
-                            description: Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey.
+                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -577,6 +575,29 @@ spec:
                   immediate:
                     description: If true, the first snapshot is taken immediately instead of at the first scheduled time.
                     type: boolean
+                  resources:
+                    description: "Requests and limits of the cluster's snapshot Jobs. Defaults to the members' CPU and memory limits, with requests of 100m and 128Mi."
+                    type: object
+                    properties:
+                      claims:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            name:
+                              type: string
+                            request:
+                              type: string
+                      limits:
+                        type: object
+                        additionalProperties:
+                          pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$"
+                          x-kubernetes-int-or-string: true
+                      requests:
+                        type: object
+                        additionalProperties:
+                          pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$"
+                          x-kubernetes-int-or-string: true
                   retention:
                     description: How long to keep scheduled snapshots. A successful snapshot is deleted once neither keepLast nor keepFor covers it, but the newest is always kept. If unset, they are kept forever.
                     type: object
@@ -601,6 +622,12 @@ spec:
                     type: string
                     minLength: 9
                     maxLength: 100
+                  serviceAccountName:
+                    description: "Service account of the cluster's snapshot Jobs. Defaults to spec.scheduling.serviceAccountName."
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   suspend:
                     description: If true, no scheduled snapshots are taken. If runs were missed, one snapshot is taken when the schedule resumes.
                     type: boolean
@@ -800,7 +827,6 @@ spec:
                         type: object
                         required:
                         - bucket
-                        - credentialsSecret
                         properties:
                           bucket:
                             description: Name of the bucket. The bucket must already exist.
@@ -809,7 +835,7 @@ spec:
                             maxLength: 63
                             pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                           credentialsSecret:
-                            description: Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey.
+                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -832,6 +858,29 @@ spec:
                     x-kubernetes-validations:
                     - message: set exactly one of destination.persistentVolumeClaim and destination.s3
                       rule: "has(self.persistentVolumeClaim) != has(self.s3)"
+                  resources:
+                    description: "Requests and limits of the pre-upgrade snapshot's Jobs. Defaults to spec.snapshots.resources."
+                    type: object
+                    properties:
+                      claims:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            name:
+                              type: string
+                            request:
+                              type: string
+                      limits:
+                        type: object
+                        additionalProperties:
+                          pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$"
+                          x-kubernetes-int-or-string: true
+                      requests:
+                        type: object
+                        additionalProperties:
+                          pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$"
+                          x-kubernetes-int-or-string: true
                   snapshotBefore:
                     description: If true, the operator takes and verifies a snapshot before it changes the version of any member. If no destination is set here or in spec.snapshots, the snapshot is skipped.
                     type: boolean

@@ -32,6 +32,9 @@ spec:
     - jsonPath: ".metadata.creationTimestamp"
       name: Age
       type: date
+    - jsonPath: ".status.message"
+      name: Message
+      type: string
     name: v1
     schema:
       openAPIV3Schema:
@@ -65,7 +68,7 @@ spec:
                 maxLength: 8
                 pattern: "^[1-9][0-9]{0,5}[mhdw]$"
               deletionPolicy:
-                description: Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted.
+                description: Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted. The file is always kept if the KvSnapshot is deleted with its namespace, CRD, owner or Helm release.
                 type: string
                 default: Retain
                 enum:
@@ -99,7 +102,6 @@ spec:
                     type: object
                     required:
                     - bucket
-                    - credentialsSecret
                     properties:
                       bucket:
                         description: Name of the bucket. The bucket must already exist.
@@ -108,7 +110,7 @@ spec:
                         maxLength: 63
                         pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                       credentialsSecret:
-                        description: Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey.
+                        description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
                         type: string
                         minLength: 1
                         maxLength: 253
@@ -131,6 +133,35 @@ spec:
                 x-kubernetes-validations:
                 - message: set exactly one of destination.persistentVolumeClaim and destination.s3
                   rule: "has(self.persistentVolumeClaim) != has(self.s3)"
+              resources:
+                description: "Requests and limits of this snapshot's Jobs. Defaults to the cluster's spec.snapshots.resources."
+                type: object
+                properties:
+                  claims:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                        request:
+                          type: string
+                  limits:
+                    type: object
+                    additionalProperties:
+                      pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$"
+                      x-kubernetes-int-or-string: true
+                  requests:
+                    type: object
+                    additionalProperties:
+                      pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$"
+                      x-kubernetes-int-or-string: true
+              serviceAccountName:
+                description: "Service account of this snapshot's Jobs. Defaults to the cluster's spec.snapshots.serviceAccountName, or else to the members' service account."
+                type: string
+                minLength: 1
+                maxLength: 253
+                pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
             x-kubernetes-validations:
             - message: "spec.cluster and spec.destination of a KvSnapshot cannot be changed: create a new KvSnapshot instead"
               rule: "self.cluster == oldSelf.cluster && self.destination == oldSelf.destination"

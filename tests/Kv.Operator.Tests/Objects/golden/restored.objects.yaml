@@ -259,6 +259,18 @@ spec:
         secretKeyRef:
           name: store
           key: secretAccessKey
+    - name: AWS_SESSION_TOKEN
+      valueFrom:
+        secretKeyRef:
+          name: store
+          key: sessionToken
+          optional: true
+    - name: S3_CA_PEM
+      valueFrom:
+        secretKeyRef:
+          name: store
+          key: ca.crt
+          optional: true
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     name: restore

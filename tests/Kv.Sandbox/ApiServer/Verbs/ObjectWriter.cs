@@ -22,6 +22,8 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         JsonObject metadata = created.Ensure("metadata");
         if (metadata.Text("resourceVersion") is { Length: > 0 })
             throw RefusedException.BadRequest("resourceVersion should not be set on objects to be created");
+        if (type.Schema is not null)
+            await RequireDefinitionAsync(type, cancelled);
         if (type.IsNamespaced)
             await RequireNamespaceAsync(type, space, cancelled);
         if (type.HasStatus)
@@ -152,6 +154,14 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         {
             metadata["namespace"] = space;
         }
+    }
+
+    private async Task RequireDefinitionAsync(ResourceType type, CancellationToken cancelled)
+    {
+        ResourceType definitions = parts.Types.Find("apiextensions.k8s.io", "v1", "customresourcedefinitions")!;
+        StoredObject? found = await parts.Store.GetAsync(definitions.KeyOf("", type.QualifiedPlural), cancelled);
+        if (found?.Value.Text("metadata", "deletionTimestamp") is not null)
+            throw RefusedException.Forbidden("create not allowed while custom resource definition is terminating");
     }
 
     private async Task RequireNamespaceAsync(ResourceType type, string space, CancellationToken cancelled)

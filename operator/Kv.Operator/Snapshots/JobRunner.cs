@@ -1,0 +1,91 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>Starts the Jobs of snapshots and reads their progress.</summary>
+internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
+{
+    /// <summary>Warnings are common while a pod starts, and most resolve themselves within this time.</summary>
+    private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(20);
+
+    public async Task StartAsync(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    {
+        V1Container container = job.Spec.Template.Spec!.Containers![0];
+        container.Resources = snapshot.Spec.Resources ?? layout.Spec.Snapshots?.Resources;
+        container.Resources ??= await ChooseResourcesAsync(job, layout, stop);
+        try
+        {
+            await client.CreateAsync(job, new WriteOptions { FieldManager = Names.FieldManager }, stop);
+        }
+        catch (KubernetesException there) when (there.IsAlreadyExists)
+        {
+            // An earlier pass created it.
+        }
+    }
+
+    public async Task<JobAnswer> ReadAsync(V1Job job, CancellationToken stop)
+    {
+        IList<V1Pod> pods =
+            await client.ListAsync<V1Pod>(job.Namespace(), $"{SnapshotNames.JobLabel}={job.Name()}", stop);
+        IList<Corev1Event> warnings = await ListWarningsAsync(job, stop);
+        bool isStarting = clock.GetUtcNow().UtcDateTime - job.CreationTimestamp() < StartGrace;
+        return JobAnswer.Of(pods, job, isStarting ? [] : warnings);
+    }
+
+    /// <summary>Deletes a failed pod that a sidecar keeps running, so that the Job makes its next attempt.</summary>
+    public async Task RetryAsync(JobAnswer answer, CancellationToken stop)
+    {
+        if (answer.LingeringPod is { } pod)
+            await client.DeleteAsync(pod, stop);
+    }
+
+    /// <summary>The first default that the namespace's quotas and LimitRanges admit.</summary>
+    private async Task<V1ResourceRequirements> ChooseResourcesAsync(
+        V1Job job, ClusterLayout layout, CancellationToken stop)
+    {
+        V1ResourceRequirements[] choices = JobResources.DefaultsFor(layout.Spec.Resources);
+        var pod = new V1Pod
+        {
+            Metadata = new V1ObjectMeta
+            {
+                Name = job.Name(),
+                NamespaceProperty = job.Namespace(),
+                Labels = job.Spec.Template.Metadata!.Labels,
+                Annotations = job.Spec.Template.Metadata.Annotations,
+            },
+            Spec = job.Spec.Template.Spec!,
+        };
+        var trial = new WriteOptions { FieldManager = Names.FieldManager, DryRun = true };
+        foreach (V1ResourceRequirements choice in choices)
+        {
+            pod.Spec.Containers![0].Resources = choice;
+            try
+            {
+                await client.CreateAsync(pod, trial, stop);
+                return choice;
+            }
+            catch (KubernetesException refused) when (!refused.IsServerFault)
+            {
+                // If every choice is rejected, the Job's events report why.
+            }
+        }
+
+        return choices[0];
+    }
+
+    private async Task<IList<Corev1Event>> ListWarningsAsync(V1Job job, CancellationToken stop)
+    {
+        try
+        {
+            var options = new ListOptions { Namespace = job.Namespace(), FieldSelector = "type=Warning" };
+            return (await client.ListPageAsync<Corev1Event>(options, stop)).Items;
+        }
+        catch (KubernetesException)
+        {
+            return []; // Events only improve the message, and a hand-written role may not allow listing them.
+        }
+    }
+}

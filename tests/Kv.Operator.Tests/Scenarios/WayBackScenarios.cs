@@ -1,0 +1,136 @@
+using System.Diagnostics;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Members;
+using Kv.Operator.Tests.Charts;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Scenarios;
+
+/// <summary>Follows "Move back to etcd" in docs/migrate.md, with the real etcd and etcdctl.</summary>
+[Collection(ScenarioCollection.Name)]
+public sealed class WayBackScenarios(ScenarioSite site, ITestOutputHelper output)
+{
+    private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(30);
+
+    private readonly string _service = site.NextName("etcd");
+
+    [Theory]
+    [Seeds(1)]
+    public async Task A_cluster_moves_back_to_etcd_under_load_and_loses_no_write(int seed)
+    {
+        Assert.SkipWhen(ScenarioSite.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
+        RealEtcd.MustBeThere();
+        site.Operator.Start();
+        await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "ex", spec => spec.Replicas = 3);
+        await cluster.UntilReadyAsync();
+        try
+        {
+            await MoveAsync(cluster, seed);
+        }
+        finally
+        {
+            await site.Kubectl.RunAsync("delete", "pods,services", "-n", site.Space, "-l", $"app={_service}");
+        }
+    }
+
+    private async Task MoveAsync(ScenarioCluster cluster, int seed)
+    {
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
+        await load.MoreAsync(50, WritesWithin);
+        await cluster.ChangeAsync("""{"paused":true}""");
+        await cluster.UntilAsync("be paused", found => found.Status.ObservedGeneration == found.Generation());
+        IReadOnlyList<MemberEndpoint> ours = cluster.Serving();
+        MemberEndpoint[] etcds = [];
+        cluster.Others = () => etcds;
+        for (int number = 0; number < 3; number++)
+        {
+            etcds = [.. etcds, await JoinAsync(ours, $"{_service}-{number}")];
+            await load.MustAgreeNowAsync();
+        }
+
+        await EtcdctlAsync([.. ours, .. etcds], "move-leader", await IdOfAsync(etcds, etcds[0].Member));
+        foreach (MemberEndpoint member in ours)
+        {
+            await EtcdctlAsync(etcds, "member", "remove", await IdOfAsync(etcds, member.Member));
+            await load.MoreAsync(50, WritesWithin);
+        }
+
+        await site.Kubectl.RunAsync("delete", "kvc", cluster.Name, "-n", site.Space);
+        await load.MoreAsync(50, WritesWithin);
+        Assert.Equal(
+            etcds.Select(each => each.Member), (await cluster.Guard.ListAsync()).Select(each => each.Name).Order());
+        output.WriteLine(await load.MustHoldAsync());
+    }
+
+    private async Task<MemberEndpoint> JoinAsync(IReadOnlyList<MemberEndpoint> ours, string name)
+    {
+        string peerUrl = $"http://{name}.{_service}.{site.Space}.svc.cluster.local:2380";
+        string added = await EtcdctlAsync(ours, "member", "add", name, "--learner", $"--peer-urls={peerUrl}");
+        string members = added.Split("ETCD_INITIAL_CLUSTER=\"")[1].Split('"')[0];
+        await site.Kubectl.RunWithAsync(Manifest(name, peerUrl, members), "apply", "-n", site.Space, "-f", "-");
+        await EtcdctlAsync(ours, "member", "promote", added.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1]);
+        await site.Kubectl.RunAsync("wait", "--for=condition=Ready", $"pod/{name}", "-n", site.Space);
+        string address = (await site.Client.GetAsync<V1Pod>(name, site.Space))!.Status.PodIP!;
+        var etcd = new MemberEndpoint(name, new Uri($"http://{address}:2379"), address);
+        await EtcdctlAsync([etcd], "endpoint", "health");
+        return etcd;
+    }
+
+    private static async Task<string> IdOfAsync(IEnumerable<MemberEndpoint> members, string name) =>
+        (await EtcdctlAsync(members, "member", "list")).Split('\n')
+            .Single(line => line.Contains($", {name},", StringComparison.Ordinal)).Split(',')[0];
+
+    // Membership changes are refused until the members are connected and the learner has caught up.
+    private static async Task<string> EtcdctlAsync(IEnumerable<MemberEndpoint> members, params string[] words)
+    {
+        string endpoints = string.Join(',', members.Select(each => each.Address.Authority));
+        long start = Stopwatch.GetTimestamp();
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
+        while (true)
+        {
+            (int code, string printed, string error) = await Tool.TryAsync(
+                new ProcessStartInfo("etcdctl", [$"--endpoints={endpoints}", "--command-timeout=30s", .. words]),
+                ScenarioCluster.Patience);
+            if (code == 0)
+                return printed;
+            Assert.True(
+                Stopwatch.GetElapsedTime(start) < ScenarioCluster.Patience, $"{string.Join(' ', words)}: {error}");
+            await timer.WaitForNextTickAsync();
+        }
+    }
+
+    private string Manifest(string name, string peerUrl, string members) => $$"""
+        apiVersion: v1
+        kind: Service
+        metadata: { name: {{_service}}, labels: { app: {{_service}} } }
+        spec:
+          clusterIP: None
+          publishNotReadyAddresses: true
+          selector: { app: {{_service}} }
+          ports: [{ name: peer, port: 2380 }]
+        ---
+        apiVersion: v1
+        kind: Pod
+        metadata: { name: {{name}}, labels: { app: {{_service}} } }
+        spec:
+          hostname: {{name}}
+          subdomain: {{_service}}
+          terminationGracePeriodSeconds: 2
+          volumes: [{ name: data, emptyDir: {} }]
+          containers:
+            - name: etcd
+              image: {{RealEtcd.Image}}
+              env: [{ name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }]
+              volumeMounts: [{ name: data, mountPath: /var/lib/etcd }]
+              args:
+                - --name={{name}}
+                - --data-dir=/var/lib/etcd/data
+                - --listen-client-urls=http://$(POD_IP):2379
+                - --advertise-client-urls=http://$(POD_IP):2379
+                - --listen-peer-urls=http://$(POD_IP):2380
+                - --initial-advertise-peer-urls={{peerUrl}}
+                - --initial-cluster={{members}}
+                - --initial-cluster-state=existing
+        """;
+}

@@ -1,0 +1,169 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Snapshots;
+using Kv.Operator.Tests.Reconciling;
+
+namespace Kv.Operator.Tests.Snapshots;
+
+/// <summary>Snapshot Jobs in namespaces with quotas, sidecars and other obstacles.</summary>
+public sealed class SnapshotJobTests : IDisposable
+{
+    private const string Large = """{"resources":{"limits":{"cpu":"2","memory":"4Gi","ephemeral-storage":"1Mi"}}}""";
+
+    private readonly SnapshotHarness _world = new();
+
+    public SnapshotJobTests()
+    {
+        _world.AddSecret();
+        _world.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
+    }
+
+    private V1Job Job => Assert.Single(_world.Api.All<V1Job>());
+
+    private V1Container Container => Job.Spec.Template.Spec!.Containers![0];
+
+    [Theory]
+    [InlineData("{}", "100m 128Mi", "")]
+    [InlineData(Large, "100m 128Mi", "2 4Gi")]
+    [InlineData("""{"resources":{"requests":{"cpu":"10m"},"limits":{"memory":"64Mi"}}}""", "10m 64Mi", "64Mi")]
+    [InlineData("""{"snapshots":{"resources":{"limits":{"memory":"3Gi"}}}}""", "", "3Gi")]
+    public async Task Resources_follow_the_cluster(string spec, string requests, string limits)
+    {
+        SetCluster(spec);
+
+        await _world.StepAsync();
+
+        Assert.Equal((requests, limits), Resources());
+    }
+
+    [Fact]
+    public async Task If_small_requests_are_rejected_the_job_gets_the_resources_of_a_member()
+    {
+        SetCluster(Large);
+        _world.Api.Forbids = entity =>
+            entity is V1Pod { Spec.Containers: [{ Resources.Requests: not null }] } ? "minimum cpu is 1" : null;
+
+        await _world.StepAsync();
+
+        Assert.Equal(("", "2 4Gi"), Resources());
+    }
+
+    [Fact]
+    public async Task A_snapshot_can_have_its_own_resources_and_workload_identity()
+    {
+        SetCluster(Large);
+        _world.Api.Change<V1KvSnapshot>("one", each => each.Spec = KubernetesJson.Deserialize<KvSnapshotSpec>("""
+            { "cluster": "demo", "destination": { "s3": { "bucket": "bucket" } },
+              "serviceAccountName": "backup", "resources": { "requests": { "cpu": "1" } } }
+            """));
+
+        await _world.StepAsync();
+
+        Assert.Equal(("1", ""), Resources());
+        Assert.Equal("backup", Job.Spec.Template.Spec!.ServiceAccountName);
+        Assert.DoesNotContain(Container.Env!, each => each.ValueFrom is not null);
+    }
+
+    [Fact]
+    public async Task The_pod_has_the_settings_of_the_members_except_their_anti_affinity()
+    {
+        SetCluster("""
+            { "podMetadata": { "labels": { "team": "a" }, "annotations": { "inject": "false" } },
+              "scheduling": { "serviceAccountName": "store", "priorityClassName": "high",
+                              "affinity": { "nodeAffinity": {}, "podAntiAffinity": {} } } }
+            """);
+
+        await _world.StepAsync();
+
+        (V1ObjectMeta metadata, V1PodSpec pod) = (Job.Spec.Template.Metadata!, Job.Spec.Template.Spec!);
+        Assert.Equal(("a", "false"), (metadata.Labels!["team"], metadata.Annotations!["inject"]));
+        Assert.Equal(("store", "high"), (pod.ServiceAccountName, pod.PriorityClassName));
+        Assert.True(pod.Affinity is { NodeAffinity: not null, PodAntiAffinity: null });
+    }
+
+    [Theory]
+    [InlineData("FailedCreate", "exceeded quota: team")]
+    [InlineData("FailedAttachVolume", "the volume is used by another node")]
+    public async Task Why_a_pod_does_not_start_is_reported_within_a_minute(string reason, string text)
+    {
+        _world.AreJobsStuck = true;
+        await _world.StepAsync(2);
+        var pod = new V1Pod { Metadata = Job.Spec.Template.Metadata! };
+        pod.AddOwnerReference(Job.MakeOwnerReference());
+        bool hasPod = reason != "FailedCreate";
+        if (hasPod)
+            _world.Api.Add(pod);
+        V1ObjectReference about = hasPod ? pod.MakeObjectReference() : Job.MakeObjectReference();
+        _world.Api.Add(new Corev1Event { InvolvedObject = about, Type = "Warning", Reason = reason, Message = text });
+
+        await _world.StepAsync(30);
+
+        Assert.EndsWith($"({reason}): {text}", _world.Only.Status.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_sidecar_delays_neither_the_snapshot_nor_its_deletion()
+    {
+        _world.HasSidecar = true;
+        await _world.StepAsync();
+        Assert.Equal("Done", _world.Only.Status.Phase);
+        Assert.Empty(_world.Api.All<V1Job>());
+
+        _world.Delete("one");
+        await _world.StepAsync();
+        Assert.Empty(_world.Snapshots);
+        Assert.Empty(_world.Kept);
+    }
+
+    [Fact]
+    public async Task A_failed_pod_with_a_sidecar_is_deleted_and_its_error_is_kept()
+    {
+        (_world.HasSidecar, _world.DoJobsFail) = (true, true);
+        await _world.StepAsync();
+        V1Pod pod = Assert.Single(_world.Api.All<V1Pod>());
+        Assert.NotNull(pod.DeletionTimestamp());
+
+        _world.Api.Remove<V1Pod>(pod.Name());
+        _world.Api.Change<V1Job>(
+            Job.Name(), job => job.Status.Conditions = [new V1JobCondition { Type = "Failed", Status = "True" }]);
+        await _world.StepAsync();
+        Assert.Equal("The snapshot failed: the disk is on fire", _world.Only.Status.Message);
+    }
+
+    [Fact]
+    public async Task An_upgrade_reports_the_error_of_a_snapshot_that_is_still_retrying()
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        harness.Change(cluster =>
+        {
+            cluster.Spec.Upgrade = new UpgradeSpec { Destination = SnapshotHarness.ToS3() };
+            cluster.Spec.Image = "good:3.7.2";
+        });
+
+        await harness.StepUntilAsync(() =>
+        {
+            foreach (V1KvSnapshot snapshot in harness.Api.All<V1KvSnapshot>())
+            {
+                harness.Api.Change<V1KvSnapshot>(snapshot.Name(), each => each.Status = new KvSnapshotStatus
+                {
+                    Phase = SnapshotReport.Running,
+                    Message = SnapshotReport.Troubled(new V1Job(), "connection refused"),
+                });
+            }
+
+            return harness.Cluster!.Status.Message!.EndsWith("connection refused", StringComparison.Ordinal);
+        });
+    }
+
+    public void Dispose() => _world.Dispose();
+
+    private void SetCluster(string spec) =>
+        _world.Api.Change<V1KvCluster>("demo", each => each.Spec = KubernetesJson.Deserialize<KvClusterSpec>(spec));
+
+    private (string Requests, string Limits) Resources() => (
+        string.Join(' ', Container.Resources?.Requests?.Values ?? []),
+        string.Join(' ', Container.Resources?.Limits?.Values ?? []));
+}
