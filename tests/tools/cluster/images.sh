@@ -1,0 +1,67 @@
+# Gives the nodes their images; nothing is pulled. They are unpacked once, and each node gets hard links to the files.
+
+node_image=localhost/kvoperator/kv-node
+operator_image=localhost/kvoperator/kv-operator
+layout=$dir/oci # an OCI image layout
+
+ensure_images() {
+    if [ -z "${KV_IMAGE_STORAGE:-}" ]; then
+        KV_IMAGE_STORAGE=$root/artifacts/images
+        say "building the images; the first time takes several minutes"
+        dotnet restore "$root/KvOperator.sln" --locked-mode -v q --nologo
+        bash "$tools/build-images.sh" "$KV_IMAGE_STORAGE"
+    fi
+    [ -d "$KV_IMAGE_STORAGE/root" ] || fail "$KV_IMAGE_STORAGE has no images; build them with build-images.sh"
+}
+
+export_images() {
+    local version image
+    version=$(sed -nE 's/^appVersion: "?([^"]+)"?$/\1/p' "$root/charts/kv-operator/Chart.yaml")
+    for image in "$node_image:$version" "$operator_image:$version"; do
+        buildah --root "$KV_IMAGE_STORAGE/root" --runroot "$KV_IMAGE_STORAGE/run" \
+            push --quiet --disable-compression "$image" "oci:$layout:$image"
+    done
+    # The images of build-images.sh are based on Debian, so they have a shell and sleep.
+    derive_image localhost/pause:1 '.Entrypoint = ["sleep", "infinity"] | del(.Volumes)'
+    # The versions that the upgrade scenarios use; see OtherBuilds.cs.
+    derive_image "$node_image:3.7.2" '.Env += ["ETCD_ANNOUNCED_VERSION=3.7.2"]'
+    derive_image "$node_image:3.7.3" '.Entrypoint = ["sh", "-c", "echo this build is broken >&2; exit 3"]'
+}
+
+# Adds an image that has the layers of kv-node and a changed configuration.
+derive_image() { # NAME JQ-FILTER
+    local original config manifest index
+    original=$(blob_of '.manifests[0]' "$layout/index.json")
+    config=$(jq ".config |= ($2)" "$(blob_of .config "$original")" | add_blob)
+    manifest=$(jq ".config += $config" "$original" | add_blob)
+    index=$(jq --arg name "$1" --argjson manifest "$manifest" \
+        '.manifests += [.manifests[0] + $manifest + {annotations: {"org.opencontainers.image.ref.name": $name}}]' \
+        "$layout/index.json")
+    echo "$index" > "$layout/index.json"
+}
+
+blob_of() { echo "$layout/blobs/$(jq -r "$1.digest" "$2" | tr : /)"; }
+
+add_blob() { # stores its input and prints the descriptor
+    local hash
+    hash=$(tee "$layout/new" | sha256sum | cut -d' ' -f1)
+    echo "{\"digest\": \"sha256:$hash\", \"size\": $(stat -c %s "$layout/new")}"
+    mv "$layout/new" "$layout/blobs/sha256/$hash"
+}
+
+unpack_images() {
+    local containerd
+    daemon images containerd --config "$tools/cluster/config/containerd-import.toml" --root "$dir/images"
+    containerd=$!
+    wait_for containerd ctr version
+    tar -C "$layout" -c oci-layout index.json blobs | ctr --namespace k8s.io images import --base-name localhost - > /dev/null
+    kill "$containerd"
+    wait "$containerd" || true
+    rm -r "$layout"
+    ln -s "$dir"/images/*.overlayfs/snapshots/*/fs/app/kv-node "$dir/bin/kv-node"
+}
+
+copy_images() { # CONTAINERD-ROOT
+    cp -al "$dir/images" "$1"
+    (cd "$dir/images" && cp --remove-destination --parents ./*/*.db "$1") # containerd writes to these
+}
