@@ -14,6 +14,9 @@ public sealed class KubernetesAttribute(string which) : Attribute, ITraitAttribu
     /// <summary>Its own, where it is to be had.</summary>
     public const string Own = "own";
 
+    /// <summary>Real kubelets too: the cluster of <c>tests/tools/cluster.sh</c>, if it can run.</summary>
+    public const string Real = "real";
+
     /// <summary>For single tests of a class that is for both.</summary>
     public const string Sandbox = "sandbox";
 

@@ -1,5 +1,6 @@
 using Kv.Operator.Tests;
 using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.RealNodes;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Operator.Tests.Scenarios;
 using Xunit.Sdk;
@@ -15,7 +16,10 @@ namespace Kv.Operator.Tests;
 public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Long =
-        [PatientCollection.Name, nameof(StormTests), nameof(CrashTests), nameof(InstallTests)];
+    [
+        PatientCollection.Name, nameof(StormTests), nameof(CrashTests), nameof(InstallTests),
+        nameof(RecoveryScenarios), nameof(NodeLossTests), nameof(ContainerTests),
+    ];
 
     public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)
         where T : ITestCollection => [.. testCollections.OrderBy(PlaceOf)];

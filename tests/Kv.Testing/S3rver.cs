@@ -14,9 +14,9 @@ public sealed class S3rver : IDisposable
     private const string Script =
         """
         const S3rver = require('s3rver');
-        const [directory, bucket, refusals] = process.argv.slice(1);
+        const [directory, bucket, refusals, address] = process.argv.slice(1);
         const store = new S3rver({
-          address: '127.0.0.1', port: 0, directory, silent: true, allowMismatchedSignatures: false,
+          address, port: 0, directory, silent: true, allowMismatchedSignatures: false,
           configureBuckets: [{ name: bucket }],
         });
         const serve = store.callback();
@@ -34,9 +34,9 @@ public sealed class S3rver : IDisposable
     private readonly TempDirectory _directory = new();
     private readonly Process _process;
 
-    private S3rver(int refusals)
+    private S3rver(int refusals, string host)
     {
-        var start = new ProcessStartInfo("node", ["-e", Script, _directory.Path, Bucket, $"{refusals}"])
+        var start = new ProcessStartInfo("node", ["-e", Script, _directory.Path, Bucket, $"{refusals}", host])
         {
             RedirectStandardOutput = true,
         };
@@ -53,12 +53,12 @@ public sealed class S3rver : IDisposable
 
     /// <param name="refusals">How many writes it answers with an error of its own first; each is followed by a line to
     /// <see cref="ReadLineAsync"/>, "it refuses".</param>
-    public static async Task<S3rver> StartAsync(int refusals = 0)
+    public static async Task<S3rver> StartAsync(int refusals = 0, string host = "127.0.0.1")
     {
-        var store = new S3rver(refusals);
+        var store = new S3rver(refusals, host);
         if (await store.ReadLineAsync() is { } port)
         {
-            store.Address = $"127.0.0.1:{port}";
+            store.Address = $"{host}:{port}";
             return store;
         }
 

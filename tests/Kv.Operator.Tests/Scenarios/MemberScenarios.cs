@@ -12,7 +12,7 @@ namespace Kv.Operator.Tests.Scenarios;
 [Collection(ScenarioCollection.Name)]
 [TestCaseOrderer(typeof(ByLine))]
 [Kubernetes(KubernetesAttribute.Own)]
-public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
+public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output) : IAsyncDisposable
 {
     private const string ProcessesOutOfReach = "The processes and volumes of this Kubernetes are out of reach.";
 
@@ -41,7 +41,7 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
     [Seeds(1)]
     public async Task A_killed_follower_and_a_killed_leader_serve_again_within_ten_seconds(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, ProcessesOutOfReach);
+        Assert.SkipWhen(ScenarioSite.IsOutOfReach, ProcessesOutOfReach);
         ScenarioCluster cluster = await site.TrioAsync();
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
 
@@ -50,7 +50,7 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
             string victim = await FindAsync(cluster, isLeader);
             int restarts = RestartsOf(cluster.PodOf(victim));
             long start = Stopwatch.GetTimestamp();
-            cluster.Kill(victim);
+            await cluster.KillAsync(victim);
             await cluster.UntilPodsAsync(
                 $"serve with {victim} again",
                 pods => pods.Any(pod => pod.Name() == victim && RestartsOf(pod) > restarts
@@ -71,9 +71,10 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
     /// are started again.</summary>
     [Theory]
     [Seeds(1)]
+    [Kubernetes(KubernetesAttribute.Real)]
     public async Task A_member_whose_volume_is_emptied_never_starts_without_its_memory_and_is_replaced(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, ProcessesOutOfReach);
+        Assert.SkipWhen(ScenarioSite.IsOutOfReach, ProcessesOutOfReach);
         ScenarioCluster cluster = await site.TrioAsync();
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
         V1KvCluster found = await cluster.GetAsync();
@@ -129,6 +130,7 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
 
     [Theory]
     [Seeds(1)]
+    [Kubernetes(KubernetesAttribute.Real)]
     public async Task A_roll_under_five_hundred_puts_a_second_loses_none_and_pauses_writes_for_less_than_two_seconds(
         int seed)
     {
@@ -210,6 +212,8 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
         await stuck.ChangeAsync("""{"image":null}""");
         await stuck.UntilReadyAsync();
     }
+
+    public ValueTask DisposeAsync() => site.ReportIfFailedAsync();
 
     private static IList<KvMemberStatus> Lines(V1KvCluster cluster) => cluster.Status.Members ?? [];
 

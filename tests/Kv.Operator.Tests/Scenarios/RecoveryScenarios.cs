@@ -14,15 +14,15 @@ using static System.StringComparison;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Clusters that begin with a snapshot, and one that goes on from what is left of it.</summary>
-[Collection(PatientCollection.Name)]
+[Kubernetes(KubernetesAttribute.Real)]
 [TestCaseOrderer(typeof(ByLine))]
-public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper output)
+public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper output) : IClassFixture<ScenarioSite>
 {
     private const string OutOfReach = "The volumes of this Kubernetes are out of reach.";
     private const long Bump = 1_000_000_000;
     private const int Keys = 200;
 
-    private static readonly TimeSpan ToldWithin = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ToldWithin = TimeSpan.FromSeconds(ScenarioSite.IsForeign ? 90 : 30);
     private static readonly TimeSpan LossToldWithin = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Observed = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
@@ -30,7 +30,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
     [Fact]
     public async Task A_snapshot_taken_over_the_network_becomes_a_cluster_of_three_with_the_same_keys_and_no_way_back()
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, OutOfReach);
+        Assert.SkipWhen(ScenarioSite.IsOutOfReach, OutOfReach);
         site.Operator.Start();
         await using ScenarioCluster source = await ScenarioCluster.CreateAsync(site, "source", spec =>
             spec.Replicas = 1);
@@ -61,7 +61,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
     [Fact]
     public async Task A_snapshot_of_a_real_etcd_becomes_a_cluster_and_a_damaged_one_does_not()
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, OutOfReach);
+        Assert.SkipWhen(ScenarioSite.IsOutOfReach, OutOfReach);
         site.Operator.Start();
         using TempDirectory fixture = Fixture.Decompress("3.5.30-snapshot.db");
         byte[] snapshot = await File.ReadAllBytesAsync(fixture["3.5.30-snapshot.db"]);
@@ -82,7 +82,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         // A member that starts again keeps what it has: what was written since is there.
         await PutAsync(copy, "after");
         string seed = copy.Pods.Single().Name();
-        copy.Kill(seed);
+        await copy.KillAsync(seed);
         await site.Client.DeleteAsync<V1Pod>(seed, site.Space);
         await copy.UntilPodsAsync("be back", pods => pods.Any(pod =>
             pod.Name() == seed && pod.Spec.InitContainers is not { Count: > 0 } && ScenarioCluster.IsServing(pod)));
@@ -92,7 +92,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
     [Fact]
     public async Task A_quorum_that_is_lost_for_good_is_told_left_alone_and_recovered_when_a_person_says_so()
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, OutOfReach);
+        Assert.SkipWhen(ScenarioSite.IsOutOfReach, OutOfReach);
         site.Operator.Start();
         await using ScenarioCluster cluster = await FilledAsync("lost", replicas: 3);
         V1KvCluster before = await cluster.GetAsync();
@@ -137,7 +137,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
     [Fact]
     public async Task A_cluster_of_which_no_volume_is_left_begins_again_in_place_with_a_snapshot()
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, OutOfReach);
+        Assert.SkipWhen(ScenarioSite.IsOutOfReach, OutOfReach);
         site.Operator.Start();
         await using ScenarioCluster cluster = await FilledAsync("gone", replicas: 1);
         V1KvCluster before = await cluster.GetAsync();

@@ -4,9 +4,8 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Members come and go while clients write and read.</summary>
-[Kubernetes(KubernetesAttribute.Own)]
-[Collection(ScenarioCollection.Name)]
-public sealed class ScaleScenarios(ScenarioSite site, ITestOutputHelper output)
+[Kubernetes(KubernetesAttribute.Real)]
+public sealed class ScaleScenarios(ScenarioSite site, ITestOutputHelper output) : IClassFixture<ScenarioSite>
 {
     [Theory]
     [Seeds(1)]

@@ -6,6 +6,7 @@ using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
+using Kv.Operator.Tests.RealNodes;
 using Kv.Sandbox.Kubelet;
 using Microsoft.Extensions.Logging.Abstractions;
 using WriteOptions = Kv.Kubernetes.WriteOptions;
@@ -15,7 +16,9 @@ namespace Kv.Operator.Tests.Scenarios;
 /// <summary>One KvCluster at a site: what its owner does to it, what befalls it, and what he sees of it.</summary>
 internal sealed class ScenarioCluster : IAsyncDisposable
 {
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
+    private const int Stop = 19;
+
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(ScenarioSite.IsForeign ? 200 : 50);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Informer<V1Pod> _pods;
@@ -36,7 +39,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     }
 
     /// <summary>How long anything may take that nobody measures.</summary>
-    public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(90);
+    public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(ScenarioSite.IsForeign ? 180 : 90);
 
     public ScenarioSite Site { get; }
 
@@ -195,20 +198,23 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     }
 
     /// <summary>Ends the process of a member, as a crash does.</summary>
-    public void Kill(string member) => Signal(member, SystemCalls.Kill);
+    public Task KillAsync(string member) => SignalAsync(member, SystemCalls.Kill);
+
+    public Task SuspendAsync(string member) => SignalAsync(member, Stop);
+
+    /// <summary>The status of the member's own container, which need not be the first.</summary>
+    public static V1ContainerStatus? NodeOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == "kv-node");
 
     /// <summary>Takes all that is on a member's volume away while its process cannot notice, and ends the process:
     /// when the kubelet starts it again, the volume is empty.</summary>
     public async Task EmptyAsync(string member)
     {
-        const int Stop = 19;
-        var claim = await Site.Client.GetAsync<V1PersistentVolumeClaim>($"data-{member}", Site.Space);
-        var volume = await Site.Client.GetAsync<V1PersistentVolume>(claim!.Spec.VolumeName!);
-        string path = volume!.Spec.HostPath!.Path!;
-        Signal(member, Stop);
+        string path = await Site.VolumeOfAsync($"data-{member}");
+        await SuspendAsync(member);
         foreach (string entry in Directory.EnumerateDirectories(path))
             Directory.Delete(entry, recursive: true);
-        Kill(member);
+        await KillAsync(member);
     }
 
     /// <summary>What is there to tell why something did not come out.</summary>
@@ -218,6 +224,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await RealCluster.ReportAsync(Site.Space); // while the pods exist; it is shown only if the test fails
         await Guard.DisposeAsync();
         await _stop.CancelAsync();
         try
@@ -234,9 +241,15 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         await Site.Client.DeleteAsync<V1KvCluster>(Name, Site.Space);
     }
 
-    private void Signal(string member, int signal)
+    private async Task SignalAsync(string member, int signal)
     {
-        string id = PodOf(member).Status.ContainerStatuses![0].ContainerID!;
+        string id = NodeOf(PodOf(member))!.ContainerID!;
+        if (RealCluster.IsPresent)
+        {
+            await RealCluster.RunAsync("signal", PodOf(member).Spec.NodeName!, id, $"{signal}");
+            return;
+        }
+
         int process = int.Parse(id.Split("://")[1], System.Globalization.CultureInfo.InvariantCulture);
         Assert.True(SystemCalls.Send(process, signal), $"{member} has no process {process}.");
     }

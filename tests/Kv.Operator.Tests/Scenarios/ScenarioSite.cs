@@ -7,6 +7,7 @@ using Kv.Kubernetes.Metrics;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
+using Kv.Operator.Tests.RealNodes;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Client;
@@ -25,10 +26,13 @@ public sealed class ScenarioSite : IAsyncLifetime
     private const string Account = "kv-operator";
 
     // Long enough for a pod that starts on a busy machine, short enough to wait for.
-    private const string RollSeconds = "15";
+    private static readonly string RollSeconds = IsForeign ? "30" : "15";
 
-    // The kubelet of the sandbox brings Secrets into pods within a second, and nodes read them again when they change.
-    private const string SettlingSeconds = "6";
+    // A changed Secret reaches pods within 1 s in the sandbox and within 5 s on the real cluster.
+    private static readonly string SettlingSeconds = IsForeign ? "20" : "6";
+
+    // Sites that start together on one Kubernetes would race to create the same objects.
+    private static readonly SemaphoreSlim Installing = new(1);
 
     private readonly TempDirectory _folder = new();
     private readonly RuntimeMetrics _metrics = new();
@@ -39,8 +43,11 @@ public sealed class ScenarioSite : IAsyncLifetime
     private ScenarioCluster? _trio;
     private int _clusters;
 
-    /// <summary>Whether this is a Kubernetes that is not ours: processes and volumes are out of reach.</summary>
+    /// <summary>Whether this Kubernetes was started outside the tests, unlike a sandbox.</summary>
     public static bool IsForeign => Environment.GetEnvironmentVariable("KV_SCENARIOS_CLUSTER") == "1";
+
+    /// <summary>Whether tests have no access to the processes, volumes and images of this Kubernetes.</summary>
+    public static bool IsOutOfReach => IsForeign && !RealCluster.IsPresent;
 
     internal IKubernetesClient Client => _client!;
 
@@ -101,12 +108,12 @@ public sealed class ScenarioSite : IAsyncLifetime
         return name;
     }
 
-    /// <summary>The folder that a claim of the sandbox is.</summary>
+    /// <summary>The folder that holds the files of a claim.</summary>
     internal async Task<string> VolumeOfAsync(string claimName)
     {
         var claim = await Client.GetAsync<V1PersistentVolumeClaim>(claimName, Space);
         var volume = await Client.GetAsync<V1PersistentVolume>(claim!.Spec.VolumeName!);
-        return volume!.Spec.HostPath!.Path!;
+        return volume!.Spec.Local?.Path ?? volume.Spec.HostPath!.Path!;
     }
 
     /// <summary>Waits until a snapshot is done or has failed.</summary>
@@ -126,17 +133,23 @@ public sealed class ScenarioSite : IAsyncLifetime
         }
     }
 
+    /// <summary>Adds the state of the namespace to the output of the test that has just ended, if it failed.</summary>
+    internal async ValueTask ReportIfFailedAsync()
+    {
+        if (TestContext.Current.TestState?.Result == TestResult.Failed)
+            await RealCluster.ReportAsync(Space);
+    }
+
     public async ValueTask InitializeAsync()
     {
         string kubeconfig = IsForeign ? Foreign() : await StartSandboxAsync();
         _client = new KubernetesClient(KubernetesClientConfiguration.BuildConfigFromConfigFile(kubeconfig), _metrics);
         Kubectl = new Kubectl(kubeconfig, _folder["cache"]);
-        string home = AppContext.BaseDirectory;
-        await Kubectl.RunAsync("apply", "--server-side", "-f", Path.Combine(home, "crds"));
+        string account = await InstallAsync(kubeconfig);
         await _client.CreateAsync(new V1Namespace { Metadata = new V1ObjectMeta { Name = Space } });
         string repository = Environment.GetEnvironmentVariable("KV_SCENARIOS_IMAGE") ?? "kv-node";
         _operator = new OperatorRun(
-            _sandbox is null ? kubeconfig : await WriteAccountAsync(home),
+            account,
             Space,
             "--image-repository", repository,
             "--roll-deadline", RollSeconds,
@@ -150,7 +163,7 @@ public sealed class ScenarioSite : IAsyncLifetime
             await _trio.DisposeAsync();
         _operator?.Dispose();
         if (IsForeign && _client is not null)
-            await _client.DeleteAsync<V1Namespace>(Space);
+            await DeleteNamespaceAsync();
         _client?.Dispose();
         _metrics.Dispose();
         if (_sandbox is not null)
@@ -177,6 +190,31 @@ public sealed class ScenarioSite : IAsyncLifetime
         return _sandbox.KubeconfigPath;
     }
 
+    /// <returns>The kubeconfig for the operator.</returns>
+    private async Task<string> InstallAsync(string kubeconfig)
+    {
+        string home = AppContext.BaseDirectory;
+        await Installing.WaitAsync();
+        try
+        {
+            await Kubectl.RunAsync("apply", "--server-side", "-f", Path.Combine(home, "crds"));
+            if (IsForeign)
+                await Kubectl.RunAsync("wait", "--for=condition=Established", "-f", Path.Combine(home, "crds"));
+            return IsOutOfReach ? kubeconfig : await WriteAccountAsync(home);
+        }
+        finally
+        {
+            Installing.Release();
+        }
+    }
+
+    /// <summary>The operator has ended, so its finalizers would keep the namespace forever.</summary>
+    private async Task DeleteNamespaceAsync()
+    {
+        await RealCluster.RemoveFinalizersAsync(Kubectl, Space);
+        await Client.DeleteAsync<V1Namespace>(Space);
+    }
+
     /// <summary>The rights of the operator, and no more.</summary>
     private async Task<string> WriteAccountAsync(string home)
     {
@@ -186,7 +224,9 @@ public sealed class ScenarioSite : IAsyncLifetime
         await Kubectl.RunWithAsync(string.Join("\n---\n", rights), "apply", "--server-side", "-f", "-");
         string token = await Kubectl.RunAsync("create", "token", Account, "--namespace", Account);
         string path = _folder["operator-kubeconfig"];
-        Kubeconfig.Write(path, _sandbox!.Url, _sandbox.AuthorityPem, token.Trim(), Space);
+        Uri url = _sandbox?.Url ?? RealCluster.Url;
+        string authority = _sandbox?.AuthorityPem ?? RealCluster.AuthorityPem;
+        Kubeconfig.Write(path, url, authority, token.Trim(), Space);
         return path;
     }
 }

@@ -6,13 +6,15 @@ using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
+using Kv.Operator.Tests.RealNodes;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Snapshots are taken while clients write and read.</summary>
-[Collection(ScenarioCollection.Name)]
+[Kubernetes(KubernetesAttribute.Real)]
 public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper output)
+    : IClassFixture<ScenarioSite>, IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
     private static readonly ByteString Key = ByteString.CopyFromUtf8("kept in S3");
@@ -22,7 +24,7 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
     [Seeds(1)]
     public async Task A_snapshot_to_a_claim_under_load_is_verified_and_real_tools_accept_it(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, "The volumes of this Kubernetes are out of reach.");
+        Assert.SkipWhen(ScenarioSite.IsOutOfReach, "The volumes of this Kubernetes are out of reach.");
         ScenarioCluster cluster = await site.TrioAsync();
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
         await load.MoreAsync(100, TimeSpan.FromSeconds(20));
@@ -50,8 +52,8 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
     [Fact]
     public async Task A_snapshot_in_S3_begins_other_clusters_by_its_name_and_by_its_place()
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, "The store is out of reach for this Kubernetes.");
-        using S3rver store = await S3rver.StartAsync(refusals: 1);
+        Assert.SkipWhen(ScenarioSite.IsOutOfReach, "The store is out of reach for this Kubernetes.");
+        using S3rver store = await S3rver.StartAsync(refusals: 1, RealCluster.Gateway ?? "127.0.0.1");
         S3Destination place = await PlaceAsync(store);
         ScenarioCluster cluster = await site.TrioAsync();
         await cluster.AskAsync(
@@ -80,6 +82,8 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
         await DeleteSnapshotAsync("to-s3");
         Assert.Empty(store.Objects);
     }
+
+    public ValueTask DisposeAsync() => site.ReportIfFailedAsync();
 
     private async Task<S3Destination> PlaceAsync(S3rver store)
     {

@@ -8,8 +8,8 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>A cluster whose clients and members speak TLS by certificates of the operator.</summary>
-[Collection(ScenarioCollection.Name)]
-public sealed class TrustScenarios(ScenarioSite site, ITestOutputHelper output)
+[Kubernetes(KubernetesAttribute.Real)]
+public sealed class TrustScenarios(ScenarioSite site, ITestOutputHelper output) : IClassFixture<ScenarioSite>
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
 

@@ -9,8 +9,9 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Members are taken from one version to another while clients write and read.</summary>
 [Collection(ScenarioCollection.Name)]
+[Kubernetes(KubernetesAttribute.Real)]
 [TestCaseOrderer(typeof(ByLine))]
-public sealed class UpgradeScenarios(ScenarioSite site, ITestOutputHelper output)
+public sealed class UpgradeScenarios(ScenarioSite site, ITestOutputHelper output) : IAsyncDisposable
 {
     private const string NoOtherBuilds = "This Kubernetes has no other images of the node.";
 
@@ -22,7 +23,7 @@ public sealed class UpgradeScenarios(ScenarioSite site, ITestOutputHelper output
     public async Task An_upgrade_under_five_hundred_puts_a_second_loses_none_and_pauses_for_less_than_two_seconds(
         int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, NoOtherBuilds);
+        Assert.SkipWhen(ScenarioSite.IsOutOfReach, NoOtherBuilds);
         ScenarioCluster cluster = await site.TrioAsync();
         string before = (await cluster.GetAsync()).Status.Version!;
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed, putsPerSecond: 500);
@@ -53,7 +54,7 @@ public sealed class UpgradeScenarios(ScenarioSite site, ITestOutputHelper output
     [Seeds(1)]
     public async Task A_version_that_crashes_stops_after_one_member_and_setting_the_old_one_back_heals(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, NoOtherBuilds);
+        Assert.SkipWhen(ScenarioSite.IsOutOfReach, NoOtherBuilds);
         ScenarioCluster cluster = await site.TrioAsync();
         string version = (await cluster.GetAsync()).Status.Version!;
         HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
@@ -89,6 +90,8 @@ public sealed class UpgradeScenarios(ScenarioSite site, ITestOutputHelper output
 
         Assert.All(cluster.Pods, pod => Assert.Contains(pod.Uid(), before));
     }
+
+    public ValueTask DisposeAsync() => site.ReportIfFailedAsync();
 
     /// <summary>The snapshot was done before any of the pods that there are now was made.</summary>
     private async Task MustHaveComeFirstAsync(ScenarioCluster cluster)

@@ -1,10 +1,11 @@
 # The API server, the controllers, the scheduler and DNS. Kubernetes keeps its objects in a kv-node.
 
 start_control_plane() {
-    local pki=$dir/pki
-    daemon store kv-node --data-dir "$dir/store"
+    local pki=$dir/pki store=http://127.0.0.1:6479
+    # Not on the default port, which kubectl port-forward needs.
+    daemon store kv-node --data-dir "$dir/store" --listen-client-urls "$store" --advertise-client-urls "$store"
     # Tests inject sidecars with a MutatingAdmissionPolicy, which needs no webhook server.
-    daemon kube-apiserver kube-apiserver --etcd-servers http://127.0.0.1:2379 \
+    daemon kube-apiserver kube-apiserver --etcd-servers "$store" \
         --advertise-address "$gateway" --service-cluster-ip-range "$service_network.0.0/16" \
         --authorization-mode Node,RBAC --client-ca-file "$pki/ca.crt" \
         --tls-cert-file "$pki/api-server.crt" --tls-private-key-file "$pki/api-server.key" \

@@ -1,0 +1,97 @@
+using Kv.Operator.Tests.Docs;
+using Kv.Operator.Tests.Sandbox;
+using Kv.Testing;
+using static System.StringComparison;
+
+namespace Kv.Operator.Tests.RealNodes;
+
+/// <summary>Runs the documentation's own commands with the operator in a pod. That operator watches all namespaces and
+/// the uninstall deletes the CRDs, so no other test may run at the same time.</summary>
+[CollectionDefinition(nameof(ReadmeTests), DisableParallelization = true)]
+[Collection(nameof(ReadmeTests))]
+[Kubernetes(KubernetesAttribute.Real)]
+public sealed class ReadmeTests : IAsyncLifetime
+{
+    private const string Prelude = """
+        trap 'jobs -p | xargs -r kill' EXIT
+        fetch() { curl --silent --show-error --fail --retry 60 --retry-delay 1 --retry-connrefused "$@"; }
+        """;
+
+    private readonly TempDirectory _folder = new();
+
+    [RealFact]
+    public async Task The_documented_commands_install_use_and_uninstall_a_cluster()
+    {
+        await RunAsync(
+            Documented("helm install kv-operator "),
+            Documented("helm install store "),
+            Documented("kubectl wait --for=condition=Ready kvc/store "),
+            "kubectl wait --for=condition=Ready pod/store-{0,1,2} --timeout=2m");
+
+        Assert.Contains("hello\nworld\n", await ForwardAsync(
+            "service/store 2379",
+            "fetch localhost:2379/health",
+            "etcdctl --endpoints=localhost:2379 put hello world",
+            "etcdctl --endpoints=localhost:2379 get hello"), Ordinal);
+        Assert.Contains(
+            "etcd_server_has_leader 1", await ForwardAsync("pod/", "fetch localhost:2381/metrics"), Ordinal);
+        Assert.Contains("kvcluster=\"store\"", await ForwardAsync(
+            "--namespace kv-operator", "fetch localhost:8080/ localhost:8080/metrics"), Ordinal);
+        Assert.Contains("\"level\":\"info\"", await RunAsync("kubectl logs store-0"), Ordinal);
+        Assert.Contains("store", await RunAsync("kubectl logs deploy/kv-operator -n kv-operator"), Ordinal);
+        await RunAsync("kubectl exec store-0 -- /app/kv-node probe http://store.default.svc:2379/health");
+
+        await RunAsync(
+            Documented("kubectl delete kvc --all"),
+            Documented("helm uninstall kv-operator"),
+            Documented("kubectl delete crd"),
+            "kubectl wait --for=delete pod/store-{0,1,2} --timeout=2m");
+        Assert.Empty(await RunAsync("kubectl get crds,deployments --all-namespaces -o name"));
+        Assert.Equal(
+            "data-store-0 data-store-1 data-store-2",
+            await RunAsync("kubectl get pvc -o 'jsonpath={.items[*].metadata.name}'"));
+    }
+
+    public async ValueTask InitializeAsync() => await RemoveInstallationAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        if (TestContext.Current.TestState?.Result == TestResult.Failed)
+        {
+            await RealCluster.ReportAsync("kv-operator");
+            await RealCluster.ReportAsync("default");
+        }
+
+        await RemoveInstallationAsync();
+        _folder.Dispose();
+    }
+
+    /// <summary>Also removes what <see cref="Scenarios.ScenarioSite"/> applies: Helm refuses to take it over.</summary>
+    private async Task RemoveInstallationAsync()
+    {
+        await RunAsync(
+            "helm uninstall kv-operator --namespace kv-operator --ignore-not-found --wait --cascade foreground");
+        await RealCluster.RemoveFinalizersAsync(new Kubectl(RealCluster.Kubeconfig, _folder["cache"]), "default");
+        await RunAsync(
+            "kubectl delete --ignore-not-found -n kv-operator {clusterrole,clusterrolebinding,sa}/kv-operator",
+            "kubectl delete --ignore-not-found -f crds",
+            "kubectl delete pods,pvc,secrets,pdb --all",
+            "kubectl delete services --field-selector 'metadata.name!=kubernetes'");
+    }
+
+    private static string Documented(string start)
+    {
+        DocCommand? found = DocCommand.All.FirstOrDefault(command => command.Text.StartsWith(start, Ordinal));
+        Assert.True(found is not null, $"No document has a command that starts with '{start}'.");
+        return found.Text.Replace("REGISTRY", "localhost", Ordinal).Replace("pod/demo-", "pod/store-", Ordinal);
+    }
+
+    private Task<string> ForwardAsync(string target, params string[] commands) =>
+        RunAsync([$"{Documented($"kubectl port-forward {target}")} >&2 &", .. commands]);
+
+    private Task<string> RunAsync(params string[] commands) => DocShell.RunAsync(
+        commands.Select(command => (command, command)),
+        Prelude,
+        new Dictionary<string, string> { ["HOME"] = _folder.Path, ["KUBECONFIG"] = RealCluster.Kubeconfig },
+        TimeSpan.FromMinutes(6));
+}

@@ -1,0 +1,50 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Tests.Scenarios;
+
+namespace Kv.Operator.Tests.RealNodes;
+
+/// <summary>Volumes that a real kubelet mounts for a process that is not root.</summary>
+public sealed class VolumeTests : RealNodeTest
+{
+    [RealFact]
+    public async Task An_unwritable_volume_is_reported_in_words_and_used_once_it_is_writable()
+    {
+        await using ScenarioCluster cluster = await CreateAsync(1, spec => spec.Storage.StorageClassName = "root-only");
+        V1KvCluster failing = await cluster.UntilAsync("name the path that it cannot write", found =>
+            CrashMessageOf(found).Contains("/var/lib/kv", StringComparison.Ordinal));
+        Assert.False(ScenarioCluster.IsTrue(failing, "Available"));
+
+        string folder = await Site.VolumeOfAsync($"data-{cluster.Name}-0");
+        File.SetUnixFileMode(folder, File.GetUnixFileMode(folder) | UnixFileMode.OtherWrite);
+        await cluster.UntilReadyAsync();
+
+        string message = CrashMessageOf(failing);
+        ExpectedFailures.Check(message.Contains("{\"", StringComparison.Ordinal), $"The status says '{message}'.");
+    }
+
+    [RealFact]
+    public async Task A_volume_grows_and_is_deleted_with_its_cluster()
+    {
+        string folder;
+        await using (ScenarioCluster cluster = await CreateAsync(1))
+        {
+            await cluster.UntilReadyAsync();
+            string claim = $"data-{cluster.Name}-0";
+            folder = await Site.VolumeOfAsync(claim);
+
+            await cluster.ChangeAsync("""{"storage":{"size":"2Gi"}}""");
+            await cluster.UntilReadyAsync();
+
+            var grown = await Site.Client.GetAsync<V1PersistentVolumeClaim>(claim, Site.Space);
+            Assert.Equal(2L << 30, grown!.Status.Capacity!["storage"].ToInt64());
+            Assert.Equal(folder, await Site.VolumeOfAsync(claim));
+        }
+
+        await UntilAsync("the volume to be deleted", () => Task.FromResult(!Directory.Exists(folder)));
+    }
+
+    private static string CrashMessageOf(V1KvCluster cluster) => cluster.Status.Conditions?
+        .FirstOrDefault(each => each is { Type: "Degraded", Reason: "PodCrashing" })?.Message ?? "";
+}
