@@ -6,7 +6,8 @@ using Kv.Server.Cli;
 namespace Kv.Server.Snapshots;
 
 /// <summary>A member that can be asked, and what it said of itself.</summary>
-internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusResponse status) : IDisposable
+internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusResponse status, UserLogin? login)
+    : IDisposable
 {
     private static readonly TimeSpan LookLimit = TimeSpan.FromSeconds(10);
 
@@ -33,15 +34,15 @@ internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusRespo
         try
         {
             DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + LookLimit;
-            var limit = new CallOptions(deadline: end, cancellationToken: stop);
+            var limit = new CallOptions(await UserLogin.HeadersAsync(options.Login, channel, stop), end, stop);
             StatusResponse status =
                 await new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest(), limit);
-            return new AskedMember(endpoint, channel, status);
+            return new AskedMember(endpoint, channel, status, options.Login);
         }
-        catch (RpcException) when (!stop.IsCancellationRequested)
+        catch (RpcException refused) when (!stop.IsCancellationRequested)
         {
             channel.Dispose();
-            return null;
+            return UserLogin.IsDenied(refused) ? throw UserLogin.Denial(endpoint, refused) : null;
         }
     }
 
@@ -55,9 +56,12 @@ internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusRespo
             return "has no leader";
         string own = $"memberID:{status.Header.MemberId} alarm:CORRUPT";
         if (status.Errors.Any(error => error.Contains(own, StringComparison.Ordinal)))
-            return "has the alarm CORRUPT";
+            return "has an active CORRUPT alarm";
         return AppliedIndex + LagMax < furthest ? $"is {furthest - AppliedIndex} entries behind" : null;
     }
+
+    public Task<global::Grpc.Core.Metadata?> LogInAsync(CancellationToken stop) =>
+        UserLogin.HeadersAsync(login, channel, stop);
 
     public void Dispose() => channel.Dispose();
 
@@ -70,7 +74,7 @@ internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusRespo
             ({ } certificate, { } key) => new KeyCertificatePair(
                 File.ReadAllText(certificate), File.ReadAllText(key)),
             (null, null) => null,
-            _ => throw new CommandFailedException("--cert and --key are given together or not at all"),
+            _ => throw new CommandFailedException("--cert and --key must be used together"),
         };
         string? roots = options.AuthorityFile is { } file ? File.ReadAllText(file) : null;
         return new SslCredentials(roots, own, verifyPeerCallback: null);

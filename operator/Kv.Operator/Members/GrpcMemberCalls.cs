@@ -23,7 +23,15 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
     {
         try
         {
-            return await LookAsync(member, stop);
+            MemberReport report = await LookAsync(member, stop);
+            bool hasIdentity = member.Trust is not null || member.Login is not null;
+            return hasIdentity && report.Members is not null && report.Answer.LeaderId == report.Answer.Id
+                ? report with { Denial = await CheckRootAsync(member, stop) }
+                : report;
+        }
+        catch (RpcException refused) when (IsLockedOut(refused))
+        {
+            throw new MemberCallException(refused.Status.Detail, refused);
         }
         catch (RpcException) when (!stop.IsCancellationRequested)
         {
@@ -42,7 +50,9 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
             bool isAboutTrust = IsAboutTrust(refused);
             bool isShutOut = !isAboutTrust && IsShutOut(member, refused);
             string detail = (isAboutTrust ? InnermostOf(refused).Message : refused.Status.Detail).Split('\n')[0];
-            string hint = isShutOut ? " It may not trust the certificate that it is shown." : "";
+            string hint = isShutOut ? " The member may not trust the operator's client certificate." : "";
+            if (IsLockedOut(refused))
+                hint = ". Set spec.auth.secretName to a Secret with the credentials of a root user.";
             throw new MemberCallException($"{detail}{hint} ({refused.StatusCode})", refused)
             {
                 IsUntrusted = isAboutTrust || isShutOut,
@@ -75,12 +85,12 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
                 new MemberAddRequest { PeerURLs = { peerUrl }, IsLearner = true }, options), ChangeLimit, stop);
 
     public Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken stop) =>
-        ChangeAsync(member, $"promote {id:x}", (invoker, options) =>
+        ChangeAsync(member, $"promote member {id:x}", (invoker, options) =>
             new Cluster.ClusterClient(invoker).MemberPromoteAsync(
                 new MemberPromoteRequest { ID = id }, options), ChangeLimit, stop);
 
     public Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken stop) =>
-        ChangeAsync(member, $"remove {id:x}", (invoker, options) =>
+        ChangeAsync(member, $"remove member {id:x}", (invoker, options) =>
             new Cluster.ClusterClient(invoker).MemberRemoveAsync(
                 new MemberRemoveRequest { ID = id }, options), ChangeLimit, stop);
 
@@ -96,7 +106,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
                 new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, options), ChangeLimit, stop);
         try
         {
-            await ChangeAsync(member, "give up history", (invoker, options) =>
+            await ChangeAsync(member, "compact the key history", (invoker, options) =>
                 new KV.KVClient(invoker).CompactAsync(
                     new CompactionRequest { Revision = now.Header.Revision, Physical = true },
                     options), StoreLimit, stop);
@@ -111,14 +121,14 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
     public Task DefragmentAsync(MemberEndpoint member, CancellationToken stop) =>
         ChangeAsync(
             member,
-            "shorten the store",
+            "defragment its database",
             (invoker, options) => new Maintenance.MaintenanceClient(invoker).DefragmentAsync(
                 new DefragmentRequest(), options),
             StoreLimit,
             stop);
 
     public Task DisarmAsync(MemberEndpoint member, AlarmFound alarm, CancellationToken stop) =>
-        ChangeAsync(member, $"lift the alarm {alarm.Kind}", (invoker, options) =>
+        ChangeAsync(member, $"disarm the {alarm.Kind} alarm", (invoker, options) =>
             new Maintenance.MaintenanceClient(invoker).AlarmAsync(
                 new AlarmRequest
                 {
@@ -128,10 +138,50 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
                 },
                 options), ChangeLimit, stop);
 
+    // A token that is unknown right after the login has not reached this member yet.
+    private static bool IsLockedOut(RpcException refused) =>
+        MemberLogin.IsDenied(refused) && refused.StatusCode != StatusCode.Unauthenticated;
+
+    // Any user may look at a cluster. A missing role should be reported before a repair depends on it.
+    private async Task<string?> CheckRootAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        try
+        {
+            await LoggedInAsync(member, LookLimit, async options => await new Auth.AuthClient(channels.For(member))
+                .RoleListAsync(new AuthRoleListRequest(), options), stop);
+            return null;
+        }
+        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        {
+            return IsLockedOut(refused) ? refused.Status.Detail : null;
+        }
+    }
+
+    private async Task<T> LoggedInAsync<T>(
+        MemberEndpoint member, TimeSpan limit, Func<CallOptions, Task<T>> call, CancellationToken stop)
+    {
+        try
+        {
+            return await call(Within(limit, member.Login?.Token, stop));
+        }
+        catch (RpcException refused) when (member.Login is { } login && MemberLogin.IsDenied(refused))
+        {
+            await login.RenewAsync(channels, member, Within(ChangeLimit, token: null, stop));
+            return await call(Within(limit, login.Token, stop));
+        }
+    }
+
     private async Task<MemberReport> LookAsync(MemberEndpoint member, CancellationToken stop)
     {
+        MemberReport report = await LoggedInAsync(member, LookLimit, options => LookAsync(member, options, stop), stop);
+        if (report.Members is not null)
+            member.Login?.NoteVoter(member);
+        return report;
+    }
+
+    private async Task<MemberReport> LookAsync(MemberEndpoint member, CallOptions options, CancellationToken stop)
+    {
         CallInvoker invoker = channels.For(member);
-        CallOptions options = Within(LookLimit, stop);
         Task<IReadOnlyList<MemberLine>?> list = ListAsync(invoker, options);
         Task<string> version = channels.ClusterVersionAsync(member, LookLimit, stop);
         StatusResponse status =
@@ -200,7 +250,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
                 }),
             ];
         }
-        catch (RpcException)
+        catch (RpcException refused) when (!MemberLogin.IsDenied(refused))
         {
             return null; // a learner refuses; a voter without a quorum cannot
         }
@@ -241,7 +291,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
     {
         try
         {
-            return await call(channels.For(member), Within(limit, stop));
+            return await LoggedInAsync(member, limit, async options => await call(channels.For(member), options), stop);
         }
         catch (RpcException refused) when (!stop.IsCancellationRequested)
         {
@@ -250,8 +300,13 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
         }
     }
 
-    private CallOptions Within(TimeSpan limit, CancellationToken stop) =>
-        new(TraceHeaders(), clock.GetUtcNow().UtcDateTime + limit, stop);
+    private CallOptions Within(TimeSpan limit, string? token, CancellationToken stop)
+    {
+        global::Grpc.Core.Metadata? headers = TraceHeaders();
+        if (token is not null)
+            (headers ??= []).Add("token", token);
+        return new CallOptions(headers, clock.GetUtcNow().UtcDateTime + limit, stop);
+    }
 
     // What a member does for a reconcile whose trace is exported shows within that trace (W3C Trace Context).
     private static global::Grpc.Core.Metadata? TraceHeaders() =>

@@ -71,9 +71,13 @@ public sealed class ClusterReconciler(
         var observer = new ClusterObserver(objects, client, calls, _zones, clock);
         Observation seen = await observer.ObserveAsync(
             layout, wanted, memory, certificates ?? ClusterCertificates.None, stop);
-        ClusterRecord record = RecordTimers.Refresh(wanted, seen.Found);
+
+        // Members that refuse the operator are not silent: that time must not count towards their replacement.
+        bool isLockedOut = AccessReport.IsLockedOut(wanted, seen);
+        ClusterRecord record = isLockedOut ? seen.Found.Record : RecordTimers.Refresh(wanted, seen.Found);
         FoundCluster found = seen.Found with { Record = record };
-        Step step = PlanStep(wanted, found, obstacle, isBlind: certificates is null);
+        Step step = AccessReport.Add(PlanStep(wanted, found, obstacle, certificates is null), seen, isLockedOut);
+        step = step with { AdoptionDelay = memory.Adoption.Observe(new Scene(wanted, found), step) };
 
         if (!step.Action.IsPassive && !mayAct)
             return step.Action;
@@ -108,7 +112,8 @@ public sealed class ClusterReconciler(
             if (!step.Action.IsPassive)
             {
                 await _hands.DoAsync(layout, seen, memory, step.Action, stop);
-                ReconcileSpan.AddEvent(step.Action.GetType().Name, EventText.Of(step.Action));
+                memory.Adoption.Refusal = null;
+                ReconcileSpan.AddEvent(EventReasons.Of(step.Action), EventText.Of(step.Action));
                 ClusterRecord concluded = step.Action.Conclude(record, seen.Found.Now);
                 if (!ReferenceEquals(concluded, record))
                     await ReportAsync(layout, seen, concluded, step, stop);
@@ -118,6 +123,11 @@ public sealed class ClusterReconciler(
             if (step.Action is ClusterAction.GrowVolume)
                 memory.RefusedResize = null;
             return step.Action;
+        }
+        catch (MemberCallException refused)
+        {
+            memory.Adoption.Refusal = refused.Message;
+            throw;
         }
         catch (KubernetesException refused) when (IsRefusal(refused) && step.Action is ClusterAction.GrowVolume resize)
         {
@@ -240,15 +250,19 @@ public sealed class ClusterReconciler(
         V1KvCluster changed = KubernetesJson.Clone(layout.Cluster);
         changed.Status = status;
         V1KvCluster written = await client.UpdateStatusAsync(changed, stop);
+        if (status.AuthorityRotation != layout.Cluster.Status?.AuthorityRotation)
+        {
+            string text = status.AuthorityRotation ?? "The CA rotation is complete. The old CA is no longer trusted.";
+            events.Publish(written, isWarning: false, EventReasons.RotateAuthority, text);
+        }
+
         return new ClusterLayout(written, defaults);
     }
 
     private void Tell(V1KvCluster cluster, ClusterMemory memory, Step step)
     {
         bool isSilent = step.Action is ClusterAction.Nothing or ClusterAction.Wait;
-        string reason = step.Action is ClusterAction.Blocked blocked
-            ? blocked.Obstacle.ToString()
-            : step.Action.GetType().Name;
+        string reason = EventReasons.Of(step.Action);
         string text = EventText.Of(step.Action);
         if (isSilent || memory.LastEvent == (reason, text))
             return;

@@ -63,12 +63,13 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
                 _checked.TryRemove(uid, out _);
         }
 
-        if (mayChange)
+        // The Service of a new cluster is created right after its first certificates.
+        if (mayChange && layout.Cluster.Status?.Phase is not null)
             _checked[layout.Uid] = new Checked(asked, clock.GetTimestamp(), kept, isSteady);
         return kept;
     }
 
-    /// <returns>What there is, and whether no change of authority is under way.</returns>
+    /// <returns>What there is, and whether no change of authority or addresses is expected.</returns>
     private async Task<(ClusterCertificates Kept, bool IsSteady)> KeepAsync(
         ClusterLayout layout, TlsSpec tls, bool mayChange, CancellationToken stop)
     {
@@ -85,16 +86,23 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
                 layout, layout.PeerTlsSecret, $"{layout.Name} peer", layout.ServerNames(),
                 tls.Peer.Issuer == CertificateIssuer.Operator ? authority : null, mayChange, stop),
         };
-        (V1Secret? member, V1Secret? user) = await ForClientsAsync(layout, tls, authority, mayChange, stop);
+        ServiceAddresses addresses = await ServiceAddresses.ReadAsync(client, layout, stop);
+        (V1Secret? member, V1Secret? user) = await ForClientsAsync(layout, addresses, authority, mayChange, stop);
         DateTimeOffset? end = new[] { peer, member, user }.Select(EndOf).Min();
-        return (new ClusterCertificates(TrustOf(member), end), authority is null or { IsSteady: true });
+        return (
+            new ClusterCertificates(TrustOf(member), end) { Rotation = authority?.Describe() ?? "" },
+            authority is null or { IsSteady: true } && addresses.AreFinal);
     }
 
     /// <summary>What members show to clients, and what clients show if the operator issues it.</summary>
     private async Task<(V1Secret? Member, V1Secret? User)> ForClientsAsync(
-        ClusterLayout layout, TlsSpec tls, AuthorityState? authority, bool mayChange, CancellationToken stop)
+        ClusterLayout layout,
+        ServiceAddresses addresses,
+        AuthorityState? authority,
+        bool mayChange,
+        CancellationToken stop)
     {
-        if (tls.Client is null)
+        if (layout.Spec.Tls is not { Client: not null } tls)
             return (null, null);
         if (tls.Client.Issuer == CertificateIssuer.CertManager)
             return (await ManagedAsync(layout, layout.ClientTlsSecret, stop), null);
@@ -104,7 +112,7 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
             : await LeafAsync(layout, layout.UserTlsSecret, $"{layout.Name} user", [], issuer, mayChange, stop);
         V1Secret? member = await LeafAsync(
             layout, layout.ClientTlsSecret, $"{layout.Name} member",
-            [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? []], issuer, mayChange, stop);
+            [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? [], .. addresses.All], issuer, mayChange, stop);
         return (member, user);
     }
 
@@ -119,10 +127,10 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         string? empty =
             new[] { CertificateKey, AuthorityKey }.FirstOrDefault(key => !HasCertificate(leaf, key));
         string? fault = empty is not null
-            ? $"{empty} of the Secret {leaf.Name()} is no certificate."
+            ? $"{empty} in the Secret {leaf.Name()} is not a valid certificate."
             : certificate.IsPair
                 ? null
-                : $"{PrivateKey} of the Secret {leaf.Name()} is not the key of its {CertificateKey}.";
+                : $"{PrivateKey} in the Secret {leaf.Name()} does not match {CertificateKey}.";
         return fault is null ? certificate.NotAfter : throw new ObstacleException(Obstacle.ForeignObject, fault);
     }
 
@@ -277,7 +285,7 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         return missing.Length == 0
             ? secret
             : throw new ObstacleException(
-                Obstacle.ForeignObject, $"The Secret {name} lacks {string.Join(" and ", missing)}.");
+                Obstacle.ForeignObject, $"The Secret {name} is missing {string.Join(" and ", missing)}.");
     }
 
     private static void RefuseForeign(V1Secret? secret, ClusterLayout layout)
@@ -286,7 +294,8 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         {
             throw new ObstacleException(
                 Obstacle.ForeignObject,
-                $"A Secret named {secret.Name()} exists that does not belong to this cluster. Delete or rename it.");
+                $"The Secret {secret.Name()} already exists and does not belong to this cluster. " +
+                "Delete it, or give the KvCluster another name.");
         }
     }
 
@@ -300,7 +309,7 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
             Text(secret, StepKey), CultureInfo.InvariantCulture, Utc, out DateTimeOffset step);
         return new AuthorityState(
             Part("") ?? throw new ObstacleException(
-                Obstacle.ForeignObject, $"The Secret {secret.Name()} lacks {CertificateKey}."))
+                Obstacle.ForeignObject, $"The Secret {secret.Name()} is missing {CertificateKey}."))
         {
             Next = Part("next-"),
             Previous = Part("previous-"),

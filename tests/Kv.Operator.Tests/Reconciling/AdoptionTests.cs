@@ -14,9 +14,9 @@ public sealed class AdoptionTests
 
     public static TheoryData<string[], string> BadSecrets => new()
     {
-        { ["tls.crt", "tls.key"], $"The Secret {SecretName} lacks ca.crt." },
-        { ["ca.crt", "tls.crt"], $"The Secret {SecretName} has one of tls.crt and tls.key only." },
-        { ["ca.crt", "tls.key"], $"The Secret {SecretName} has one of tls.crt and tls.key only." },
+        { ["tls.crt", "tls.key"], $"The Secret {SecretName} is missing ca.crt." },
+        { ["ca.crt", "tls.crt"], $"The Secret {SecretName} must have both tls.crt and tls.key, or neither." },
+        { ["ca.crt", "tls.key"], $"The Secret {SecretName} must have both tls.crt and tls.key, or neither." },
     };
 
     [Fact]
@@ -46,7 +46,9 @@ public sealed class AdoptionTests
         harness.Api.Add(Secret("ca.crt"));
         harness.Members.EtcdFault = "certificate";
         await MustBlockAsync(
-            harness, "Nobody of the etcd cluster answers; http://etcd-0.etcd:2379/: certificate");
+            harness,
+            "The operator cannot connect to the etcd cluster. Check spec.bootstrap.fromEtcd. " +
+            "Error from http://etcd-0.etcd:2379/: certificate");
 
         harness.Members.EtcdFault = null;
         await harness.SettleAsync();
@@ -54,13 +56,36 @@ public sealed class AdoptionTests
 
     /// <summary>A member that joined would hear nobody, and be given up half an hour later.</summary>
     [Theory]
-    [InlineData("https", false, "they speak TLS: make this KvCluster anew with spec.tls.peer")]
-    [InlineData("http", true, "they speak plain text, and ours would speak TLS")]
+    [InlineData("https", false, "uses TLS. Recreate this KvCluster with spec.tls.peer")]
+    [InlineData("http", true, "does not use TLS. Recreate this KvCluster without")]
     public async Task Members_that_would_not_hear_each_other_are_not_joined(string scheme, bool isSecured, string told)
     {
         using Harness harness = Adopting(scheme, isSecured ? Secured : null, secretName: null);
 
         await MustBlockAsync(harness, told);
+    }
+
+    [Theory]
+    [InlineData(null, "demo-0 to catch up")]
+    [InlineData("etcdserver: unhealthy cluster", "etcdserver: unhealthy cluster")]
+    public async Task A_wait_of_a_minute_is_reported_with_its_cause(string? refusal, string cause)
+    {
+        using Harness harness = Adopting("http", tls: null, secretName: null);
+        harness.Members.LearnerRefusal = refusal;
+        harness.Members.Silent.Add("demo-0");
+        DateTimeOffset start = harness.Clock.GetUtcNow();
+        V1Condition? Degraded() => harness.Cluster!.Status?.Conditions?.Single(each => each.Type == "Degraded");
+
+        await harness.StepUntilAsync(() => Degraded()?.Status == "True");
+
+        Assert.InRange((harness.Clock.GetUtcNow() - start).TotalSeconds, 60, 70);
+        Assert.Equal("AdoptionDelayed", Degraded()!.Reason);
+        Assert.Contains(cause, Degraded()!.Message, StringComparison.Ordinal);
+
+        harness.Members.LearnerRefusal = null;
+        harness.Members.Silent.Clear();
+        await harness.SettleAsync();
+        Assert.Equal("False", Degraded()!.Status);
     }
 
     private static Harness Adopting(string scheme, TlsSpec? tls, string? secretName)

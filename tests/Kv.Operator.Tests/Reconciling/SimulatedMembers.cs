@@ -41,6 +41,12 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
     /// <summary>What is wrong with the endpoints of an etcd cluster; null if nothing is.</summary>
     public string? EtcdFault { get; set; }
 
+    /// <summary>The error that every request for a new learner gets; null if learners are accepted.</summary>
+    public string? LearnerRefusal { get; set; }
+
+    /// <summary>Whether authentication is enabled: members then answer only an operator with a login.</summary>
+    public bool NeedsLogin { get; set; }
+
     public string EtcdVersion { get; set; } = "3.5.30";
 
     /// <summary>How the members of an etcd cluster speak with each other.</summary>
@@ -156,6 +162,8 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     public Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop)
     {
+        if (NeedsLogin && member.Login is null && Answers(member.Member))
+            return Task.FromException<MemberReport?>(new MemberCallException("etcdserver: user name is empty"));
         try
         {
             return Task.FromResult(fate.Read(
@@ -193,6 +201,8 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     public Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken stop) => Change("add", () =>
     {
+        if (LearnerRefusal is { } refusal)
+            throw new MemberCallException(refusal);
         if (_members.Exists(line => line.PeerUrl == peerUrl))
             throw new MemberCallException("etcdserver: Peer URLs already exists");
         Demand(!_members.Exists(line => line.IsLearner), "a second learner");
