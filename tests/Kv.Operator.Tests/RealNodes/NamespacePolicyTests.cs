@@ -1,3 +1,5 @@
+using Etcdserverpb;
+using Google.Protobuf;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
 
@@ -63,10 +65,16 @@ public sealed class NamespacePolicyTests : RealNodeTest
     private async Task BackUpAndRestoreAsync(ScenarioCluster cluster)
     {
         await cluster.UntilReadyAsync();
+        var key = ByteString.CopyFromUtf8("key");
+        await cluster.AskAsync(
+            invoker => new KV.KVClient(invoker).PutAsync(new PutRequest { Key = key }), ScenarioCluster.Patience);
         string snapshot = await StartSnapshotAsync(cluster);
         await UntilAsync("the snapshot", () => IsDoneAsync(snapshot));
         await using ScenarioCluster restored = await CreateAsync(1, spec =>
             spec.Bootstrap = new BootstrapSpec { FromSnapshot = new SnapshotSource { Name = snapshot } });
         await restored.UntilReadyAsync();
+        RangeResponse found = await restored.AskAsync(
+            invoker => new KV.KVClient(invoker).RangeAsync(new RangeRequest { Key = key }), ScenarioCluster.Patience);
+        Assert.Single(found.Kvs);
     }
 }

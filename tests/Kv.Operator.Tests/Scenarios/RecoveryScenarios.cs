@@ -156,7 +156,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         await UntilToldAsync(cluster, "DataLost", "cluster from a snapshot");
         await cluster.AnnotateAsync(Names.Recover, $"snapshot={taken.Name()},confirm={before.Uid()}");
         await UntilToldAsync(
-            cluster, "RestoreFailed", "is not the requested snapshot", ScenarioCluster.Patience);
+            cluster, "RestoreFailed", "its sha256 is ", ScenarioCluster.Patience);
         await WriteAsync(claim, taken.Status.Location!, snapshot);
         V1KvCluster after = await cluster.UntilAsync(
             "be ready", found => ScenarioCluster.IsReady(found) && found.Status.LastRecovery is not null);
