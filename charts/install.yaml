@@ -452,6 +452,16 @@ spec:
                     maxProperties: 32
                     additionalProperties:
                       type: string
+              repair:
+                description: Settings of the automatic replacement of members.
+                type: object
+                properties:
+                  nodeTimeoutSeconds:
+                    description: Seconds that a member must be unhealthy on a Kubernetes node that is down before the operator replaces it. Defaults to 600.
+                    type: integer
+                    format: int32
+                    minimum: 1
+                    maximum: 31536000
               replicas:
                 description: "Number of voting members. Use an odd number: four members tolerate no more failures than three."
                 type: integer
@@ -669,6 +679,12 @@ spec:
                     minLength: 1
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
+                  resumeFrom:
+                    description: What a new cluster does with the volumes of a deleted cluster of the same name. A cluster ID resumes that cluster. None leaves the volumes unused, and starts empty or from spec.bootstrap. If unset, the cluster resumes when the choice is clear. Ignored after the cluster has formed.
+                    type: string
+                    minLength: 1
+                    maxLength: 16
+                    pattern: "^(None|[1-9a-f][0-9a-f]{0,15})$"
                   retention:
                     description: Whether to delete or keep PersistentVolumeClaims that are no longer needed.
                     type: object
@@ -698,14 +714,14 @@ spec:
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
                   storageClassName:
-                    description: StorageClass of the volumes. If unset, the default StorageClass is used. Cannot be changed later.
+                    description: StorageClass of the volumes. If unset, the default StorageClass is used. Cannot be changed after the cluster has formed.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                 x-kubernetes-validations:
-                - message: "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass"
-                  rule: "has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)"
+                - message: spec.storage.size needs a unit, as in 10Gi
+                  rule: "self.size == oldSelf.size || !self.size.matches('^[0-9]{1,7}([.][0-9]+)?$')"
                 - message: spec.storage.quota cannot be larger than spec.storage.size
                   rule: "!has(self.quota) || quantity(self.quota).compareTo(quantity(self.size)) <= 0"
               tls:
@@ -1227,6 +1243,8 @@ spec:
           rule: size(self.metadata.name) <= 40
         - message: metadata.name must be a DNS label that starts with a letter, because Service and host names are derived from it
           rule: "self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')"
+        - message: "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(oldSelf.spec) || !has(self.spec) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))"
     served: true
     storage: true
     subresources:

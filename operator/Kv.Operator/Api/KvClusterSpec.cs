@@ -103,6 +103,9 @@ public sealed class KvClusterSpec : ApiModel
     [Description("Settings of the snapshot that the operator takes before it changes the members' version.")]
     public UpgradeSpec? Upgrade { get; set; }
 
+    [Description("Settings of the automatic replacement of members.")]
+    public RepairSpec? Repair { get; set; }
+
     [Description("If true, the operator stops changing and repairing the cluster and only updates its status.")]
     public bool? Paused { get; set; }
 }

@@ -44,6 +44,18 @@ public static class Names
 
     public const string InitializedFor = "kvoperator.io/initialized-for";
 
+    /// <summary>On a retained claim whose member was removed from the cluster.</summary>
+    public const string Removed = "kvoperator.io/removed";
+
+    /// <summary>On the claims of a deleted cluster: its voters, separated by commas.</summary>
+    public const string Voters = "kvoperator.io/voters";
+
+    /// <summary>On a claim that was taken over from a deleted KvCluster.</summary>
+    public const string Resumed = "kvoperator.io/resumed";
+
+    /// <summary>On a claim: the storage class that the spec named. The API server may fill in another one.</summary>
+    public const string RequestedClass = "kvoperator.io/requested-class";
+
     public static string PeerServiceOf(string cluster) => cluster + "-peers";
 
     public static string ClientServiceOf(string cluster) => cluster;

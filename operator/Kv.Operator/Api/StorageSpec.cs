@@ -5,9 +5,8 @@ using Kv.Kubernetes.Crds;
 namespace Kv.Operator.Api;
 
 [ValidationRule(
-    "has(self.storageClassName) == has(oldSelf.storageClassName) && " +
-    "(!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)",
-    "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass")]
+    "self.size == oldSelf.size || !self.size.matches('^[0-9]{1,7}([.][0-9]+)?$')",
+    "spec.storage.size needs a unit, as in 10Gi")]
 [ValidationRule(
     "!has(self.quota) || quantity(self.quota).compareTo(quantity(self.size)) <= 0",
     "spec.storage.quota cannot be larger than spec.storage.size")]
@@ -23,7 +22,9 @@ public sealed class StorageSpec : ApiModel
 
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("StorageClass of the volumes. If unset, the default StorageClass is used. Cannot be changed later.")]
+    [Description(
+        "StorageClass of the volumes. If unset, the default StorageClass is used. Cannot be changed after the " +
+        "cluster has formed.")]
     public string? StorageClassName { get; set; }
 
     [Pattern(Patterns.Bytes)]
@@ -36,6 +37,14 @@ public sealed class StorageSpec : ApiModel
     [Default]
     [Description("Whether to delete or keep PersistentVolumeClaims that are no longer needed.")]
     public RetentionSpec Retention { get; set; } = new();
+
+    [Pattern("^(None|[1-9a-f][0-9a-f]{0,15})$")]
+    [Length(1, 16)]
+    [Description(
+        "What a new cluster does with the volumes of a deleted cluster of the same name. A cluster ID resumes that " +
+        "cluster. None leaves the volumes unused, and starts empty or from spec.bootstrap. If unset, the cluster " +
+        "resumes when the choice is clear. Ignored after the cluster has formed.")]
+    public string? ResumeFrom { get; set; }
 }
 
 public sealed class RetentionSpec : ApiModel

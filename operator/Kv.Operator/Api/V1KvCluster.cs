@@ -22,4 +22,10 @@ namespace Kv.Operator.Api;
 [ValidationRule(
     "self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",
     "metadata.name must be a DNS label that starts with a letter, because Service and host names are derived from it")]
+[ValidationRule(
+    "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(oldSelf.spec) || !has(self.spec) || " +
+    "(has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && " +
+    "(!has(self.spec.storage.storageClassName) || " +
+    "self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))",
+    "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass")]
 public sealed class V1KvCluster : CustomKubernetesEntity<KvClusterSpec, KvClusterStatus>;

@@ -29,6 +29,7 @@ public enum Obstacle
     EtcdUntrusted,
     EtcdUnsupported,
     EtcdIsAnother,
+    ResumeUncertain,
 }
 
 /// <summary>How a member's process is told to start.</summary>
@@ -216,6 +217,9 @@ public abstract record ClusterAction(string Why)
     public sealed record GrowVolume(string Member, string Uid, long Bytes, string Why) : ClusterAction(Why);
 
     public sealed record RetainVolume(string Member, string Uid, string Why) : ClusterAction(Why);
+
+    /// <summary>Takes over a claim that a deleted KvCluster of the same name left behind.</summary>
+    public sealed record ResumeVolume(string Member, string Uid, string Why) : ClusterAction(Why);
 
     public sealed record DeleteVolume(string Member, string Uid, string Version, string Why) : ClusterAction(Why);
 

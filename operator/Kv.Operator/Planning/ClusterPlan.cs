@@ -71,6 +71,16 @@ public static class ClusterPlan
                 return (name, action);
         }
 
-        return ("", new ClusterAction.Nothing("The cluster is healthy and matches its spec."));
+        return ("", new ClusterAction.Nothing(Summary(scene)));
+    }
+
+    private static string Summary(Scene scene)
+    {
+        string summary = VolumeRules.DescribeOversized(scene) is { } oversized
+            ? $"The cluster is healthy. {oversized}"
+            : "The cluster is healthy and matches its spec.";
+        return scene.Quorum.Voters == 2
+            ? $"{summary} Two members tolerate no failure and can block node drains. Set spec.replicas to 3."
+            : summary;
     }
 }

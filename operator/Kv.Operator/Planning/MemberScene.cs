@@ -55,6 +55,8 @@ public sealed class MemberScene(
         record.Phase is MemberPhase.Ready or MemberPhase.Leaving || entry is { HasStarted: true } ||
         (record.IsSeed && scene.Found.Record.ClusterId != 0);
 
+    public bool HasNodeTimedOut => scene.Now - pod?.NodeDownSince >= scene.Wanted.Times.NodeTimeout;
+
     private bool IsFormingSeed => record is { IsSeed: true, Phase: MemberPhase.Joining };
 
     /// <summary>What Kubernetes says of its pod, to be put behind a sentence.</summary>

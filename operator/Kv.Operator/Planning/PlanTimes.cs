@@ -43,4 +43,10 @@ public sealed record PlanTimes
 
     /// <summary>Between two defragmentations of one member.</summary>
     public TimeSpan BetweenDefragmentations { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long a member's node may be down before the member is replaced. Allows for a reboot.</summary>
+    public TimeSpan NodeTimeout { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long the kubelet gets to expand a mounted file system before the pod is restarted.</summary>
+    public TimeSpan OnlineResizeTimeout { get; init; } = TimeSpan.FromMinutes(5);
 }

@@ -47,8 +47,14 @@ public sealed record PodFound(string Member, string Uid, string Version)
     /// <summary>The zone of its node; empty if that is not known.</summary>
     public string Zone { get; init; } = "";
 
-    /// <summary>How often its container was restarted by the kubelet.</summary>
+    /// <summary>Recent restarts of the kv-node container since the pod was last ready.</summary>
     public int Crashes { get; init; }
+
+    /// <summary>Whether something other than its data explains why it fails, such as memory or a sidecar.</summary>
+    public bool HasExternalFault { get; init; }
+
+    /// <summary>Since when its node, or the node that holds its volume, is down; null if it is not.</summary>
+    public DateTimeOffset? NodeDownSince { get; init; }
 
     public PodTrouble Trouble { get; init; }
 
@@ -76,9 +82,30 @@ public sealed record VolumeFound(string Member, string Uid, string Version)
 
     public long CapacityBytes { get; init; }
 
-    /// <summary>Whether it has grown but for the file system, which grows when a pod mounts it anew.</summary>
+    /// <summary>Whether it has grown but for the file system, which may need to be remounted.</summary>
     public bool AwaitsRestart { get; init; }
 
     /// <summary>What Kubernetes says about it, if it is in trouble.</summary>
     public string TroubleText { get; init; } = "";
+
+    public DateTimeOffset? ResizePendingSince { get; init; }
+
+    /// <summary>Whether an earlier KvCluster of the same name left it behind.</summary>
+    public bool IsLeftOver { get; init; }
+
+    /// <summary>Whether it was taken over from an earlier KvCluster.</summary>
+    public bool IsResumed { get; init; }
+
+    /// <summary>Whether its member is known to have been removed, or fenced by a recovery.</summary>
+    public bool IsStale { get; init; }
+
+    /// <summary>The voters when its cluster was deleted; empty if they were not recorded.</summary>
+    public IReadOnlyList<string> Voters { get; init; } = [];
+
+    public string? StorageClass { get; init; }
+
+    /// <summary>The class that the spec named when it was created; null if none was recorded.</summary>
+    public string? RequestedClass { get; init; }
+
+    public bool HoldsOtherThan(ulong clusterId) => MarkedFor != 0 && MarkedFor != clusterId;
 }

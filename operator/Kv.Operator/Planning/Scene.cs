@@ -98,6 +98,17 @@ public sealed class Scene
         string.Join(' ', (Found.Members ?? []).OrderBy(entry => entry.Id)
             .Select(entry => $"{entry.Id:x}{(entry.IsLearner ? "(learner)" : "")}"));
 
+    /// <summary>The next member number that no claim or pod uses.</summary>
+    public int NextFreeSerial()
+    {
+        HashSet<string> taken =
+            [.. Found.Volumes.Select(volume => volume.Member), .. Found.Pods.Select(pod => pod.Member)];
+        int serial = Found.Record.NextSerial;
+        while (taken.Contains(Wanted.MemberName(serial)))
+            serial++;
+        return serial;
+    }
+
     public ClusterAction.Wait Wait(string why) => new(why, Recheck);
 
     private bool IsOurs(MemberAnswer answer) => !HasFormed || answer.ClusterId == Found.Record.ClusterId;

@@ -23,6 +23,16 @@ public sealed record WantedCluster
     /// <summary>Size of a store at which its member refuses writes.</summary>
     public long QuotaBytes { get; init; }
 
+    public string? StorageClass { get; init; }
+
+    /// <summary>The ID of the deleted cluster to resume; 0 if the spec names none.</summary>
+    public ulong ResumeFrom { get; init; }
+
+    public bool IgnoresOldVolumes { get; init; }
+
+    /// <summary>Whether the spec names a source for the initial data.</summary>
+    public bool HasBootstrap { get; init; }
+
     public bool IsPaused { get; init; }
 
     public bool IsDeleting { get; init; }

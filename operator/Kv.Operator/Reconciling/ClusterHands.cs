@@ -32,7 +32,9 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
             ClusterAction.GrowVolume grow => ChangeVolumeAsync(
                 layout, grow.Member, grow.Uid, claim => Grow(layout, claim), stop),
             ClusterAction.RetainVolume retain => ChangeVolumeAsync(
-                layout, retain.Member, retain.Uid, claim => claim.SetLabel(Names.Retained, "true"), stop),
+                layout, retain.Member, retain.Uid, claim => Retain(layout, seen.Found.Record, claim), stop),
+            ClusterAction.ResumeVolume resume => ChangeVolumeAsync(
+                layout, resume.Member, resume.Uid, claim => Resume(layout, claim), stop),
             ClusterAction.FenceVolume fence => ChangeVolumeAsync(
                 layout, fence.Member, fence.Uid, claim => Fence(claim, fence.Recovery), stop),
             ClusterAction.DropRequest drop => DropRequestAsync(layout, drop.Request, stop),
@@ -171,6 +173,27 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
             },
             stop);
 
+    /// <summary>Also records what a later KvCluster of this name needs to know to resume.</summary>
+    private static void Retain(ClusterLayout layout, ClusterRecord record, V1PersistentVolumeClaim claim)
+    {
+        claim.SetLabel(Names.Retained, "true");
+        if (StatusRecord.ParseId(claim.GetAnnotation(Names.InitializedFor)) != record.ClusterId)
+            return;
+
+        IEnumerable<MemberRecord> voters = record.Members.Where(member => member.Phase == MemberPhase.Ready);
+        if (layout.Cluster.DeletionTimestamp() is null)
+            claim.SetAnnotation(Names.Removed, "true");
+        else if (voters.Any())
+            claim.SetAnnotation(Names.Voters, string.Join(',', voters.Select(member => member.Name)));
+    }
+
+    private static void Resume(ClusterLayout layout, V1PersistentVolumeClaim claim)
+    {
+        claim.Metadata.Labels?.Remove(Names.Retained);
+        claim.SetAnnotation(Names.Resumed, "true");
+        claim.SetAnnotation(Names.ClusterUid, layout.Uid);
+    }
+
     private static void Fence(V1PersistentVolumeClaim claim, int recovery)
     {
         claim.SetLabel(Names.Retained, "true");
@@ -195,6 +218,7 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
     private static V1PersistentVolumeClaim NewVolume(ClusterLayout layout, Observation seen, string member)
     {
         V1PersistentVolumeClaim claim = MemberVolume.Build(layout, member);
+        claim.SetAnnotation(Names.RequestedClass, layout.Spec.Storage.StorageClassName);
         long most = seen.Found.Volumes
             .Where(volume => volume is { IsOurs: true, IsRetained: false } &&
                 volume.CapacityBytes >= volume.RequestedBytes)

@@ -24,6 +24,8 @@ public sealed class ClusterMemory
 
     public int LeaderMoveFailures { get; set; }
 
+    public CrashWindow Crashes { get; } = new();
+
     public ClusterAccess Access { get; } = new();
 
     public AdoptionProgress Adoption { get; } = new();

@@ -60,7 +60,7 @@ public sealed class ClusterObserver(
             Now = clock.GetUtcNow(),
             Record = record,
             HasFinalizer = layout.Cluster.HasFinalizer(Names.Finalizer),
-            Pods = podsFound,
+            Pods = [.. podsFound.Select(pod => memory.Crashes.Count(pod, clock.GetUtcNow()))],
             Volumes = volumesFound,
             Members = members,
             Answers = CountLooks(reports, memory),
@@ -144,7 +144,10 @@ public sealed class ClusterObserver(
             V1PersistentVolumeClaim? claim =
                 volumes.Find(each => each.Name() == ClusterLayout.VolumeNameOf(pod.Name()));
             read = await UnboundVolumes.ExplainAsync(read, claim, client, stop);
-            bool? isStranded = await new StrandedVolumes(client, clock).IsStrandedAsync(read, pod, claim, stop);
+            (bool? isStranded, DateTimeOffset? downSince) =
+                await new StrandedVolumes(client, clock).FindAsync(read, pod, claim, stop);
+            downSince ??= await new NodeHealth(client, clock).DownSinceAsync(read, pod, stop);
+            read = read with { NodeDownSince = downSince };
             if (isStranded == true)
                 stranded.Add(read.Member);
             found.Add(isStranded is not null ? read : read with
@@ -194,6 +197,8 @@ public sealed class ClusterObserver(
             .. pods
                 .Where(pod => pod.GetAnnotation(Names.ClusterUid) == layout.Uid)
                 .Where(pod => !string.IsNullOrEmpty(pod.Status.PodIP))
+                .Where(pod => pod.DeletionTimestamp() is null || // a replaced member's pod may never end
+                    layout.Cluster.Status?.Members?.Any(member => member.Name == pod.Name()) == true)
                 .Select(pod => new MemberEndpoint(
                     pod.Name(),
                     new UriBuilder(layout.ClientScheme, pod.Status.PodIP, ClusterLayout.ClientPort).Uri,

@@ -141,9 +141,7 @@ public static class Conditions
             member.Volume is { } volume && volume.RequestedBytes < scene.Wanted.VolumeBytes);
         MemberScene? growing = scene.Ready.FirstOrDefault(member =>
             member.Volume is { } volume && VolumeRules.IsGrowing(scene, volume));
-        MemberScene? large = scene.Ready.FirstOrDefault(member =>
-            member.Volume is { } volume && volume.RequestedBytes > scene.Wanted.VolumeBytes &&
-            volume.CapacityBytes > scene.Wanted.VolumeBytes);
+        string? oversized = VolumeRules.DescribeOversized(scene);
         MemberScene? lost = scene.Ready.FirstOrDefault(member => !member.HasData);
         if (lost is not null)
             writer.Set("StorageReady", false, "VolumeLost", $"The volume of {lost.Name} is lost or being deleted.");
@@ -151,8 +149,8 @@ public static class Conditions
             writer.Set("StorageReady", false, "CannotGrow", "The storage class does not allow volume expansion.");
         else if (small is not null || growing is not null)
             writer.Set("StorageReady", false, "Growing", (growing?.Volume!.TroubleText ?? "").Trim());
-        else if (large is not null && scene.Wanted.Problem is null)
-            writer.Set("StorageReady", false, "CannotShrink", "The volumes cannot shrink to spec.storage.size.");
+        else if (oversized is not null && scene.Wanted.Problem is null)
+            writer.Set("StorageReady", false, "CannotShrink", oversized);
         else
             writer.Set("StorageReady", true, "AllBound", "");
     }

@@ -35,6 +35,7 @@ public static class EventReasons
         ClusterAction.MarkVolume => "MarkVolume",
         ClusterAction.GrowVolume => "GrowVolume",
         ClusterAction.RetainVolume => "RetainVolume",
+        ClusterAction.ResumeVolume => "ResumeVolume",
         ClusterAction.DeleteVolume => "DeleteVolume",
         ClusterAction.CreatePod => "CreatePod",
         ClusterAction.OpenToClients => "OpenToClients",

@@ -29,6 +29,7 @@ internal static class EventText
         ClusterAction.MarkVolume mark => $"Marking the volume of {mark.Member} as initialized",
         ClusterAction.GrowVolume grow => $"Resizing the volume of {grow.Member}",
         ClusterAction.RetainVolume retain => $"Retaining the volume of {retain.Member}",
+        ClusterAction.ResumeVolume resume => $"Reusing the volume of {resume.Member}",
         ClusterAction.DeleteVolume delete => $"Deleting the volume of {delete.Member}",
         ClusterAction.CreatePod create => $"Creating pod {create.Member}",
         ClusterAction.OpenToClients open => $"Adding {open.Member} to the client Service",

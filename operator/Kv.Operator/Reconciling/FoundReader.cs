@@ -2,6 +2,7 @@ using System.Globalization;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
@@ -9,6 +10,14 @@ namespace Kv.Operator.Reconciling;
 /// <summary>Pods and claims in the words of the plan.</summary>
 public static class FoundReader
 {
+    /// <summary>Errors that say nothing about the state of a member's data.</summary>
+    private static readonly string[] ExternalErrors =
+    [
+        "no space left", "disk quota exceeded", "out of memory", "OutOfMemory", "cannot allocate memory",
+        "invalid configuration", "configuration is wrong", "wrong in the configuration", "permission denied",
+        "is denied", "exec format error", "too many open files",
+    ];
+
     public static PodFound Read(V1Pod pod, string member, string clusterUid)
     {
         (PodTrouble trouble, string text) = TroubleOf(pod);
@@ -24,7 +33,9 @@ public static class FoundReader
             Recovery = int.TryParse(
                 pod.GetAnnotation(Names.Recovery), CultureInfo.InvariantCulture, out int number) ? number : 0,
             IsOpenToClients = pod.GetLabel(Names.Serving) == "true",
-            Crashes = pod.Status.ContainerStatuses?.Sum(container => container.RestartCount) ?? 0,
+            Crashes = NodeOf(pod)?.RestartCount ?? 0,
+            HasExternalFault = ReadySince(pod) is null &&
+                (trouble is PodTrouble.InitFailing or PodTrouble.ImageMissing || HasExternalFault(pod)),
             Trouble = trouble,
             TroubleText = text,
         };
@@ -46,8 +57,29 @@ public static class FoundReader
             RequestedBytes = BytesOf(claim.Spec.Resources?.Requests),
             CapacityBytes = BytesOf(claim.Status.Capacity),
             AwaitsRestart = resizing is not null,
+            ResizePendingSince = resizing?.LastTransitionTime is { } since ? TimeOf(since) : null,
+            IsLeftOver = claim.GetAnnotation(Names.ClusterUid) is { } owner && owner != clusterUid,
+            IsResumed = claim.GetAnnotation(Names.Resumed) is not null,
+            IsStale = (claim.GetAnnotation(Names.Removed) ?? claim.GetAnnotation(Names.Fenced)) is not null,
+            Voters = claim.GetAnnotation(Names.Voters)?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [],
+            StorageClass = claim.Spec.StorageClassName,
+            RequestedClass = claim.GetAnnotation(Names.RequestedClass),
             TroubleText = failing?.Message ?? "",
         };
+    }
+
+    private static V1ContainerStatus? NodeOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(container => container.Name == MemberPod.Container);
+
+    private static V1ContainerStatus? UnreadySidecarOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false });
+
+    private static bool HasExternalFault(V1Pod pod)
+    {
+        V1ContainerStateTerminated? ended = NodeOf(pod) is { } node ? EndOf(node) : null;
+        return UnreadySidecarOf(pod) is not null ||
+            ended?.Reason is "OOMKilled" or "StartError" or "ContainerCannotRun" ||
+            ExternalErrors.Any(error => ended?.Message?.Contains(error, StringComparison.OrdinalIgnoreCase) == true);
     }
 
     private static DateTimeOffset? ReadySince(V1Pod pod)
@@ -63,10 +95,10 @@ public static class FoundReader
         if (scheduled is not null)
             return (PodTrouble.Unschedulable, $"it cannot be scheduled: {scheduled.Message}");
 
-        if (pod.Status.InitContainerStatuses?.FirstOrDefault(step => HasFailed(step)) is { } step)
+        if (pod.Status.InitContainerStatuses?.FirstOrDefault(step => !step.Ready && HasFailed(step)) is { } step)
             return (PodTrouble.InitFailing, InitText(step));
 
-        V1ContainerStatus? container = pod.Status.ContainerStatuses?.FirstOrDefault();
+        V1ContainerStatus? container = NodeOf(pod);
         V1ContainerStateTerminated? ended = container?.State?.Terminated ?? container?.LastState?.Terminated;
         switch (container?.State?.Waiting?.Reason)
         {
@@ -75,7 +107,7 @@ public static class FoundReader
                 return (PodTrouble.ImageMissing, $"its image {container.Image} cannot be pulled: {detail}");
             case "CreateContainerConfigError" or "CreateContainerError":
                 return (PodTrouble.ImageMissing, $"its container cannot be created: {container.State.Waiting.Message}");
-            case "CrashLoopBackOff" when ended?.Reason == "OOMKilled":
+            case "CrashLoopBackOff" or null when ended?.Reason == "OOMKilled" && container?.State?.Running is null:
                 return (PodTrouble.OutOfMemory, "it ran out of memory; check the memory limit in spec.resources");
             case "CrashLoopBackOff":
                 return (PodTrouble.Crashing, CrashText("it", ended));
@@ -83,7 +115,7 @@ public static class FoundReader
 
         return container is { Ready: false, State.Running: null } && ended is { ExitCode: not 0 }
             ? (PodTrouble.Crashing, CrashText("it", ended))
-            : (PodTrouble.None, "");
+            : (PodTrouble.None, UnreadySidecarOf(pod) is { } sidecar ? $"its sidecar {sidecar.Name} is not ready" : "");
     }
 
     /// <summary>Whether a container that runs before the node has failed and not yet succeeded, or cannot be made.
@@ -110,7 +142,7 @@ public static class FoundReader
     private static long BytesOf(IDictionary<string, ResourceQuantity>? amounts) =>
         amounts is not null && amounts.TryGetValue("storage", out ResourceQuantity? amount) ? amount.ToInt64() : 0;
 
-    private static DateTimeOffset TimeOf(DateTime? time) =>
+    internal static DateTimeOffset TimeOf(DateTime? time) =>
         time is { } given
             ? new DateTimeOffset(DateTime.SpecifyKind(given, DateTimeKind.Utc))
             : DateTimeOffset.UnixEpoch;

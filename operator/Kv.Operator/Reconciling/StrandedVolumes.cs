@@ -8,55 +8,71 @@ namespace Kv.Operator.Reconciling;
 /// node fits, which may be so for many a reason that passes.</summary>
 internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clock)
 {
-    private const string HostKey = "kubernetes.io/hostname";
+    private const string NameField = "metadata.name";
+    private const string SelectedNode = "volume.kubernetes.io/selected-node";
 
     /// <summary>A machine that is restarted may be away for a while even as a node, and come back with its disk.
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     /// <summary>Whether the volume that a pod waits for can be reached from no node, now nor later; null if the
-    /// operator may not know.</summary>
-    public async Task<bool?> IsStrandedAsync(
+    /// operator may not know. If its nodes exist but are all down, also since when.</summary>
+    public async Task<(bool? IsStranded, DateTimeOffset? DownSince)> FindAsync(
         PodFound found, V1Pod pod, V1PersistentVolumeClaim? claim, CancellationToken stop)
     {
         V1PodCondition? scheduled = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
         bool isInDoubt = found.Trouble == PodTrouble.Unschedulable && claim?.Spec.VolumeName is { Length: > 0 } &&
             scheduled?.LastTransitionTime is { } since && clock.GetUtcNow().UtcDateTime - since >= Patience;
         if (!isInDoubt)
-            return false;
+            return (false, null);
 
         try
         {
             V1PersistentVolume? volume =
                 await client.GetAsync<V1PersistentVolume>(claim!.Spec.VolumeName!, cancellationToken: stop);
-            string[] hosts = HostsOf(volume);
-            foreach (string host in hosts)
+            V1NodeSelectorRequirement[] hosts = HostsOf(volume, claim.GetAnnotation(SelectedNode));
+            var nodes = new List<V1Node>();
+            foreach (V1NodeSelectorRequirement host in hosts)
             {
-                IList<V1Node> nodes =
-                    await client.ListAsync<V1Node>(labelSelector: $"{HostKey}={host}", cancellationToken: stop);
-                if (nodes.Count > 0)
-                    return false;
+                foreach (string value in host.Values ?? [])
+                    nodes.AddRange(await NodesAsync(host.Key, value, stop));
             }
 
-            return hosts.Length > 0;
+            DateTimeOffset?[] down = [.. nodes.Select(NodeHealth.DownSince)];
+            return (hosts.Length > 0 && nodes.Count == 0, down.All(each => each is not null) ? down.Max() : null);
         }
         catch (KubernetesException refused) when (refused.IsForbidden)
         {
-            return null;
+            return (null, null);
         }
     }
 
     /// <summary>The nodes that a volume is tied to by name; none if it may be reached from others as well.</summary>
-    private static string[] HostsOf(V1PersistentVolume? volume)
+    private static V1NodeSelectorRequirement[] HostsOf(V1PersistentVolume? volume, string? selectedNode)
     {
         IList<V1NodeSelectorTerm> terms = volume?.Spec.NodeAffinity?.Required?.NodeSelectorTerms ?? [];
-        V1NodeSelectorRequirement?[] named =
+        V1NodeSelectorRequirement[] named =
         [
-            .. terms.Select(term => term.MatchExpressions?.FirstOrDefault(
-                each => each is { Key: HostKey, OperatorProperty: "In" })),
+            .. terms.SelectMany(term => (term.MatchExpressions ?? []).Concat(term.MatchFields ?? [])
+                .Where(each => each.OperatorProperty == "In" && NamesNode(each, selectedNode)).Take(1)),
         ];
-        return Array.TrueForAll(named, each => each is not null)
-            ? [.. named.SelectMany(each => each!.Values ?? [])]
-            : [];
+        return named.Length == terms.Count ? named : [];
+    }
+
+    /// <summary>Each CSI driver has its own topology key. Zones and racks do not count: their volumes outlive their
+    /// last node.</summary>
+    private static bool NamesNode(V1NodeSelectorRequirement requirement, string? selectedNode) =>
+        requirement.Key.Split('/')[^1] is "hostname" or "node" or "nodename" or "nodeid" or NameField ||
+        (requirement.Values is [{ } only] && only == selectedNode);
+
+    /// <summary>A node that has just registered again lacks the driver's label, so its name counts too.</summary>
+    private async Task<IList<V1Node>> NodesAsync(string key, string value, CancellationToken stop)
+    {
+        IList<V1Node> labelled = key == NameField
+            ? []
+            : await client.ListAsync<V1Node>(labelSelector: $"{key}={value}", cancellationToken: stop);
+        return labelled.Count == 0 && await client.GetAsync<V1Node>(value, cancellationToken: stop) is { } named
+            ? [named]
+            : labelled;
     }
 }

@@ -37,7 +37,13 @@ public static class WantedReader
             Adopts = spec.Bootstrap?.FromEtcd is not null,
             IsAdoptionFinal = spec.Bootstrap?.FromEtcd?.Finalize == true,
             Problem = problem,
-            Times = times,
+            StorageClass = spec.Storage.StorageClassName,
+            ResumeFrom = StatusRecord.ParseId(spec.Storage.ResumeFrom),
+            IgnoresOldVolumes = spec.Storage.ResumeFrom == "None",
+            HasBootstrap = spec.Bootstrap is not null,
+            Times = spec.Repair?.NodeTimeoutSeconds is { } seconds
+                ? times with { NodeTimeout = TimeSpan.FromSeconds(seconds) }
+                : times,
         };
     }
 
@@ -53,6 +59,8 @@ public static class WantedReader
         return ProblemOfQuantity("spec.storage.size", spec.Storage.Size)
             ?? ProblemOfQuantity("spec.storage.quota", spec.Storage.Quota)
             ?? ProblemOfQuantity("spec.defragmentation.threshold", spec.Defragmentation?.Threshold)
+            ?? ProblemOfUnit(layout, "spec.storage.size", spec.Storage.Size)
+            ?? ProblemOfUnit(layout, "spec.storage.quota", spec.Storage.Quota)
             ?? ProblemOfAffinity(layout)
             ?? ProblemOfSource(spec.Bootstrap?.FromEtcd)
             ?? ProblemOfTls(spec.Tls);
@@ -65,6 +73,18 @@ public static class WantedReader
         bool isAmount = ResourceQuantity.TryParse(text, out ResourceQuantity? amount) &&
             amount!.ToDecimal() is >= 1 and <= long.MaxValue;
         return isAmount ? null : $"{field} is '{text}', but must be a size such as 10Gi.";
+    }
+
+    /// <summary>A large number is a deliberate byte count. A cluster that already has members is exempt, because an
+    /// invalid spec would stop its repairs.</summary>
+    private static string? ProblemOfUnit(ClusterLayout layout, string field, string? text)
+    {
+        const long ByteCountMin = 10_000_000;
+        bool isMissing = text is not null && char.IsAsciiDigit(text[^1]) &&
+            new ResourceQuantity(text).ToDecimal() < ByteCountMin;
+        return isMissing && layout.Cluster.Status is not { NextMember: > 0 }
+            ? $"{field} is '{text}', which has no unit. Use a size such as {text}Gi."
+            : null;
     }
 
     private static string? ProblemOfAffinity(ClusterLayout layout)

@@ -133,6 +133,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
     {
         { "{ storage: { storageClassName: a } }", "{ storage: { storageClassName: b } }",
             "spec.storage.storageClassName cannot be changed" },
+        { "{ }", "{ storage: { size: '20' } }", "spec.storage.size needs a unit" },
         { "{ }", "{ tls: { client: { } } }", "spec.tls cannot be added to or removed from" },
         { "{ tls: { client: { } } }", "{ tls: { client: { }, peer: { } } }",
             "spec.tls.client and spec.tls.peer cannot be added" },
@@ -180,12 +181,27 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
         string path = await PathAsync("kvclusters");
         await Client.CreateAsync(path, Cluster(before));
 
+        JsonObject formed = await Client.GetAsync(path + "/demo");
+        formed["status"] = new JsonObject { ["clusterId"] = "c1" };
+        await Client.ReplaceAsync(path + "/demo/status", formed);
         JsonObject changed = await WithVersionAsync(Cluster(after), path);
         ApiFaultException refused = await Assert.ThrowsAsync<ApiFaultException>(
             () => Client.ReplaceAsync(path + "/demo", changed));
 
         Assert.Equal(422, refused.Code);
         Assert.Contains(expected, refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_storage_class_may_change_until_the_cluster_has_formed()
+    {
+        string path = await PathAsync("kvclusters");
+        await Client.CreateAsync(path, Cluster("{ storage: { storageClassName: a } }"));
+
+        JsonObject changed = await WithVersionAsync(Cluster("{ storage: { storageClassName: b } }"), path);
+        await Client.ReplaceAsync(path + "/demo", changed);
+
+        Assert.Equal("b", (await Client.GetAsync(path + "/demo")).Text("spec", "storage", "storageClassName"));
     }
 
     [Theory]

@@ -13,8 +13,8 @@ public sealed class EventReasonTests
         EndRecovery EnterPhase EtcdIsAnother EtcdUnreachable EtcdUnsupported EtcdUntrusted FenceVolume ForeignObject
         Forget GrowVolume InvalidSpec Join LatchCluster LetGo MarkVolume MembersChanged MoveLeader NotAllowed Nothing
         OpenToClients Promote QuorumAtRisk QuorumLost Recall RecoveryFailed RecoveryRefused Remove RestartPod
-        RestoreFailed RetainVolume RolloutStalled SkipSnapshot StoreFull TakeInHand TakeSnapshot UnexpectedMembers
-        UnexpectedVersion UnsupportedVersion UpgradeSnapshotFailed Wait
+        RestoreFailed ResumeUncertain ResumeVolume RetainVolume RolloutStalled SkipSnapshot StoreFull TakeInHand
+        TakeSnapshot UnexpectedMembers UnexpectedVersion UnsupportedVersion UpgradeSnapshotFailed Wait
         """;
 
     [Fact]

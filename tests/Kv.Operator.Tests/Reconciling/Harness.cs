@@ -88,6 +88,41 @@ public sealed class Harness : IDisposable
 
     public void Change(Action<V1KvCluster> change) => Api.Change("demo", change);
 
+    public void RestartOperator() => _reconciler = NewReconciler(_cached);
+
+    /// <summary>Deletes the KvCluster, and then the objects that the garbage collector would delete.</summary>
+    public async Task DeleteAsync()
+    {
+        if (Cluster!.HasFinalizer(Names.Finalizer))
+            Api.MarkDeleted<V1KvCluster>("demo");
+        else
+            Api.Remove<V1KvCluster>("demo");
+        await StepUntilAsync(() => Cluster is null);
+        Api.Remove<V1Service>("demo");
+        Api.Remove<V1Service>("demo-peers");
+        Api.Remove<V1PodDisruptionBudget>("demo");
+    }
+
+    /// <summary>Creates the KvCluster again, with a new UID.</summary>
+    public void Apply(KvClusterSpec spec)
+    {
+        Api.Add(new V1KvCluster { Metadata = new() { Name = "demo", NamespaceProperty = "default" }, Spec = spec });
+        Laws.ClusterUid = Cluster!.Uid();
+    }
+
+    public V1PersistentVolumeClaim? ClaimOf(string member) =>
+        Api.All<V1PersistentVolumeClaim>().SingleOrDefault(claim => claim.Name() == $"data-{member}");
+
+    /// <summary>Lets time pass, with a step every ten seconds.</summary>
+    public async Task RunAsync(int minutes)
+    {
+        for (int step = 0; step < minutes * 6; step++)
+        {
+            await StepAsync();
+            Clock.Advance(TimeSpan.FromSeconds(8));
+        }
+    }
+
     /// <summary>One pass of the operator and one turn of the world.</summary>
     public async Task<TimeSpan?> StepAsync()
     {
@@ -202,7 +237,8 @@ public sealed class Harness : IDisposable
 
     public void Dispose() => Api.Dispose();
 
-    private static bool IsOurs(IKubernetesObject<V1ObjectMeta> entity) => entity.GetAnnotation(Names.ClusterUid) == Uid;
+    private bool IsOurs(IKubernetesObject<V1ObjectMeta> entity) =>
+        entity.GetAnnotation(Names.ClusterUid) == Laws.ClusterUid;
 
     private static bool IsUpdated(ClusterLayout layout, V1Pod[] pods)
     {

@@ -34,6 +34,7 @@ internal static class Misfortunes
         ("a volume gone", () => AfterAsync(3, Awhile, harness =>
             harness.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-1"))),
         ("a foreign volume", ForeignAsync),
+        ("volumes of a deleted cluster", ReappliedAsync),
         ("no cert-manager", WithoutIssuerAsync),
         ("a seed in company", InCompanyAsync),
         ("an alien voter", () => AfterAsync(3, Awhile, harness =>
@@ -283,4 +284,15 @@ internal static class Misfortunes
 
     private static ulong IdOf(Harness harness, string member) =>
         harness.Members.Members.Single(line => SimulatedMembers.HostOf(line) == member).Id;
+
+    private static async Task<Harness> ReappliedAsync()
+    {
+        Harness harness = await AfterAsync(1, 0, _ => { });
+        await harness.DeleteAsync();
+        harness.Apply(new KvClusterSpec { Storage = { ResumeFrom = "bad" } });
+        await harness.RunAsync(minutes: 1);
+        harness.Change(cluster => cluster.Spec.Storage.ResumeFrom = null);
+        await harness.SettleAsync();
+        return harness;
+    }
 }

@@ -179,6 +179,8 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
             Adopt(harness, Etcds, isFinal: !HasJoined);
         if (HasJoined)
             await harness.StepUntilAsync(() => harness.Cluster!.Status.Adoption?.Phase == "AwaitingFinalize");
+        if (From == 0)
+            harness.Change(cluster => cluster.Spec.Storage.ResumeFrom = "None");
         AddForeign(harness.Api);
         return harness;
     }

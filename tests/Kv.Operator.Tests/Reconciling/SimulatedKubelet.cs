@@ -25,10 +25,31 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     /// <summary>Whether a file system grows only when it is mounted anew.</summary>
     public bool GrowsOnMountOnly { get; set; }
 
+    /// <summary>Names of pods and claims that are left exactly as they are.</summary>
+    public HashSet<string> Frozen { get; } = [];
+
+    /// <summary>Takes down the node of a member: its pod turns unready and never ends.</summary>
+    public void LoseNodeOf(string member)
+    {
+        var down = new V1NodeCondition
+        {
+            Type = "Ready",
+            Status = "Unknown",
+            LastTransitionTime = clock.GetUtcNow().UtcDateTime,
+        };
+        api.Add(new V1Node { Metadata = new() { Name = $"node-{member}" }, Status = new() { Conditions = [down] } });
+        Frozen.Add(member);
+        api.Change<V1Pod>(member, pod =>
+        {
+            pod.Spec.NodeName = $"node-{member}";
+            pod.Status.Conditions = [Condition("Ready", isTrue: false, since: null)];
+        });
+    }
+
     /// <summary>Lets kubelets and provisioner do what is to be done.</summary>
     public void Tick()
     {
-        foreach (V1Pod pod in api.All<V1Pod>())
+        foreach (V1Pod pod in api.All<V1Pod>().Where(pod => !Frozen.Contains(pod.Name())))
         {
             if (pod.DeletionTimestamp() is not null)
                 api.Remove<V1Pod>(pod.Name());
@@ -41,7 +62,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             V1Pod? user = api.All<V1Pod>().FirstOrDefault(pod => $"data-{pod.Name()}" == claim.Name());
             if (claim.DeletionTimestamp() is not null && user is null)
                 api.Remove<V1PersistentVolumeClaim>(claim.Name());
-            else
+            else if (!Frozen.Contains(claim.Name()))
                 Provide(claim, user);
         }
     }
@@ -134,7 +155,8 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     {
         int PodsIn(string? zone) => api.All<V1Pod>().Count(pod =>
             api.All<V1Node>().Any(node => node.Name() == pod.Spec.NodeName && node.GetLabel(Zone) == zone));
-        return api.All<V1Node>().OrderBy(node => PodsIn(node.GetLabel(Zone)))
+        return api.All<V1Node>().Where(node => node.Status?.Conditions is not [{ Status: "Unknown" }])
+            .OrderBy(node => PodsIn(node.GetLabel(Zone)))
             .ThenBy(node => api.All<V1Pod>().Count(pod => pod.Spec.NodeName == node.Name()))
             .FirstOrDefault()?.Name();
     }

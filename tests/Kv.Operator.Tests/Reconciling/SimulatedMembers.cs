@@ -84,6 +84,13 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
     /// <summary>Empties a volume behind everybody's back.</summary>
     public void Empty(string member) => _data.Remove(ClaimOf(member)?.Uid() ?? "");
 
+    /// <summary>Allows a new cluster to form, with another ID.</summary>
+    public void Abandon()
+    {
+        _members.Clear();
+        _clusterId++;
+    }
+
     public bool IsVoter(string member) => _members.Exists(line => !line.IsLearner && HostOf(line) == member);
 
     /// <summary>Begins with a cluster that nobody here has made.</summary>

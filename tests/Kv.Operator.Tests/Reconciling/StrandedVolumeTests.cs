@@ -10,11 +10,16 @@ public sealed class StrandedVolumeTests
     [InlineData("gone", true)]
     [InlineData("there", false)]
     [InlineData("unknown", false)]
-    public async Task A_volume_on_a_disk_of_a_node_is_lost_with_the_node(string node, bool isReplaced)
+    [InlineData("gone", true, "topology.topolvm.io/node")]
+    [InlineData("gone", true, "openebs.io/nodename")]
+    [InlineData("there", false, "openebs.io/nodename")]
+    [InlineData("gone", false, "topology.ebs.csi.aws.com/zone")]
+    public async Task A_volume_on_a_disk_of_a_node_is_lost_with_the_node(
+        string node, bool isReplaced, string key = "kubernetes.io/hostname")
     {
         using var harness = new Harness();
         await harness.SettleAsync();
-        harness.Api.Add(VolumeOn("old-host"));
+        harness.Api.Add(VolumeOn(key, "old-host"));
         if (node == "there")
         {
             harness.Api.Add(new V1Node
@@ -22,7 +27,7 @@ public sealed class StrandedVolumeTests
                 Metadata = new()
                 {
                     Name = "old",
-                    Labels = new Dictionary<string, string> { ["kubernetes.io/hostname"] = "old-host" },
+                    Labels = new Dictionary<string, string> { [key] = "old-host" },
                 },
             });
         }
@@ -44,7 +49,7 @@ public sealed class StrandedVolumeTests
             condition => condition.Message?.Contains("lacks permission", StringComparison.Ordinal) == true));
     }
 
-    private static V1PersistentVolume VolumeOn(string host) => new()
+    private static V1PersistentVolume VolumeOn(string key, string host) => new()
     {
         Metadata = new() { Name = "disk" },
         Spec = new V1PersistentVolumeSpec
@@ -61,7 +66,7 @@ public sealed class StrandedVolumeTests
                             [
                                 new V1NodeSelectorRequirement
                                 {
-                                    Key = "kubernetes.io/hostname", OperatorProperty = "In", Values = [host],
+                                    Key = key, OperatorProperty = "In", Values = [host],
                                 },
                             ],
                         },

@@ -14,6 +14,8 @@ public sealed class WorldLaws(MemoryApi api, SimulatedMembers members, string cl
 {
     private readonly Dictionary<string, int> _created = [];
 
+    public string ClusterUid { get; set; } = clusterUid;
+
     /// <summary>How often objects of a kind were made under a name.</summary>
     public int CreatedOf<TEntity>() => _created.Where(each => each.Key.StartsWith(
         typeof(TEntity).Name + " ", StringComparison.Ordinal)).Sum(each => each.Value);
@@ -48,13 +50,15 @@ public sealed class WorldLaws(MemoryApi api, SimulatedMembers members, string cl
     private bool IsDeleting => api.All<V1KvCluster>().Any(cluster => cluster.DeletionTimestamp() is not null);
 
     private bool IsOurs(IKubernetesObject<V1ObjectMeta> entity) =>
-        entity.GetAnnotation(Names.ClusterUid) == clusterUid;
+        entity.GetAnnotation(Names.ClusterUid) == ClusterUid;
 
     private void RefuseForeign(Call call)
     {
         bool isForeign = call.Before is IKubernetesObject<V1ObjectMeta> there and not V1KvCluster && !IsOurs(there) &&
             !call.What.StartsWith("create", StringComparison.Ordinal);
-        Demand(!isForeign, $"{call.What} of what is not ours");
+        bool isResumed = call is { Before: V1PersistentVolumeClaim old, After: V1PersistentVolumeClaim taken } &&
+            IsOurs(taken) && old.GetLabel(Names.Retained) == "true" && old.GetAnnotation(Names.Fenced) is null;
+        Demand(!isForeign || isResumed, $"{call.What} of what is not ours");
     }
 
     private void OnCreate(IKubernetesObject<V1ObjectMeta> made)

@@ -12,7 +12,7 @@ public static class EndRules
         if (!scene.Found.HasFinalizer)
             return new ClusterAction.Nothing("The cluster is deleted.");
 
-        PodFound[] pods = [.. scene.Found.Pods.Where(pod => pod.IsOurs)];
+        PodFound[] pods = [.. scene.Found.Pods.Where(pod => pod.IsOurs && !IsAbandoned(scene, pod))];
         if (pods.FirstOrDefault(pod => !pod.IsTerminating) is { } pod)
             return new ClusterAction.DeletePod(pod.Member, pod.Uid, pod.Version, "The cluster is being deleted.");
         if (pods.Length > 0)
@@ -42,6 +42,9 @@ public static class EndRules
                     volume.Member, volume.Uid, "spec.storage.retention.whenDeleted is Retain.");
             }
 
+            if (volume.HoldsOtherThan(scene.Found.Record.ClusterId) && !volume.IsTerminating)
+                return new ClusterAction.RetainVolume(volume.Member, volume.Uid, "It holds another cluster's data.");
+
             return volume.IsTerminating
                 ? scene.Wait($"the volume of {volume.Member} to be deleted")
                 : new ClusterAction.DeleteVolume(
@@ -50,4 +53,9 @@ public static class EndRules
 
         return null;
     }
+
+    /// <summary>The pod of a replaced member on a dead node may never end, and its volume is already retained.
+    /// </summary>
+    private static bool IsAbandoned(Scene scene, PodFound pod) =>
+        pod is { IsTerminating: true, NodeDownSince: not null } && scene.Found.Record.Find(pod.Member) is null;
 }

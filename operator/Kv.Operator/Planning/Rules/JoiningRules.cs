@@ -23,6 +23,8 @@ public static class JoiningRules
         bool isLate = member.IsLearner && scene.Now - member.Record.Since >= scene.Wanted.Times.LearnerDeadline;
         if (isLate && !HasCaughtUp(scene, member))
             return GiveUp(member, "It did not catch up with the leader in time.");
+        if (member is { IsLearner: true, HasNodeTimedOut: true } && !HasCaughtUp(scene, member))
+            return GiveUp(member, "Its node went down before it finished joining.");
 
         if (member.Volume is null)
             return new ClusterAction.CreateVolume(member.Name, "The member is new.");

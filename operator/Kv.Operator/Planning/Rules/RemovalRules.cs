@@ -83,6 +83,10 @@ public static class RemovalRules
 
     private static ClusterAction? Remains(Scene scene, MemberScene member)
     {
+        if (member.Volume is { IsRetained: false, IsTerminating: false } kept && WhyKeep(scene, member) is { } why)
+            return new ClusterAction.RetainVolume(member.Name, kept.Uid, why);
+        if (member.Pod is { IsTerminating: true, NodeDownSince: not null })
+            return new ClusterAction.Forget(member.Name, "Its pod remains until its node returns or is deleted.");
         if (member.Pod is { IsTerminating: true })
             return null;
         if (member.Pod is { } pod)
@@ -110,4 +114,15 @@ public static class RemovalRules
         return member is { Record.Phase: MemberPhase.Leaving, IsHealthy: true } &&
             scene.StayingCount < scene.Wanted.Replicas;
     }
+
+    /// <summary>Why a removed member's volume is kept regardless of the retention policy; null if it is not.</summary>
+    private static string? WhyKeep(Scene scene, MemberScene member) => member switch
+    {
+        _ when member.Volume!.HoldsOtherThan(scene.Found.Record.ClusterId) => "It holds another cluster's data.",
+        { Pod.NodeDownSince: not null } => "Its node is down, and its data may be intact.",
+        { Pod.HasExternalFault: true, Volume.MarkedFor: not 0, Record.Phase: MemberPhase.Replacing } =>
+            "The member did not fail because of its data.",
+        { Volume.IsResumed: true, Record.Phase: MemberPhase.Replacing } => "An earlier KvCluster had retained it.",
+        _ => null,
+    };
 }

@@ -23,6 +23,8 @@ public static class RepairRules
             return new ClusterAction.EnterPhase(member.Name, MemberPhase.Joining, "It is still a learner.");
         if (!member.HasData)
             return ReplaceIfAllowed(scene, member, WhatBecameOfData(member));
+        if (member.Pod is { NodeDownSince: not null })
+            return OnDeadNode(scene, member);
         if (member.Pod is null or { IsTerminating: true })
             return scene.Wait($"pod {member.Name} to terminate and be recreated");
         if (HasBadData(scene, member))
@@ -33,6 +35,9 @@ public static class RepairRules
                 "It keeps crashing while other members run with the same settings, so its data is probably damaged.");
         }
 
+        bool mayGrow = member.Pod.HasExternalFault && scene.Found.ResizeRefusal is null;
+        if (mayGrow && VolumeRules.GrowFirst(scene, member) is { } growing)
+            return growing;
         if (IsCanary(scene, member))
             return Canary(scene, member);
 
@@ -65,8 +70,8 @@ public static class RepairRules
     /// <summary>Crashing again and again is the data's fault only if the same template runs elsewhere; and running
     /// out of memory never is.</summary>
     private static bool HasBadData(Scene scene, MemberScene member) =>
-        member.Pod is { Trouble: PodTrouble.Crashing } pod && !member.IsOutdated && member.IsIdle &&
-        pod.Crashes >= scene.Wanted.Times.CrashesMax &&
+        member.Pod is { Trouble: PodTrouble.Crashing, HasExternalFault: false } pod &&
+        !member.IsOutdated && member.IsIdle && pod.Crashes >= scene.Wanted.Times.CrashesMax &&
         scene.Ready.Any(other => other is { IsHealthy: true, IsOutdated: false } && other != member);
 
     /// <summary>Whether it was well until it was given a new template, and is the first: then the template is what is
@@ -90,7 +95,8 @@ public static class RepairRules
     {
         ClusterAction.Wait wait = scene.Wait($"{member.Name} to recover{member.TroubleSuffix}");
         PlanTimes times = scene.Wanted.Times;
-        bool isHopeless = member.Pod!.Trouble is PodTrouble.Unschedulable or PodTrouble.ImageMissing;
+        bool isHopeless = member.Pod!.Trouble is PodTrouble.Unschedulable or PodTrouble.ImageMissing ||
+            member.Pod.HasExternalFault;
         bool isSlow = member.Answer is { ServesReads: true };
         if (isHopeless || isSlow || member.SilentFor(scene.Now) < times.SilentBeforeRestart)
             return wait;
@@ -116,5 +122,19 @@ public static class RepairRules
         }
 
         return ReplaceIfAllowed(scene, member, $"It is still unhealthy after {restarts} restarts.") ?? wait;
+    }
+
+    /// <summary>The pod may never end, and its process may still run. Removal from the member list fences it.</summary>
+    private static ClusterAction? OnDeadNode(Scene scene, MemberScene member)
+    {
+        TimeSpan timeout = scene.Wanted.Times.NodeTimeout;
+        long seconds = (long)timeout.TotalSeconds;
+        bool isDead = member is { HasNodeTimedOut: true, Answer: not { ServesReads: true } } &&
+            scene.Now - member.Record.SilentSince >= timeout;
+        return isDead
+            ? ReplaceIfAllowed(scene, member, $"Its node has been down for at least {seconds} seconds.")
+            : scene.Wait(
+                $"the node of {member.Name} to come back. " +
+                $"The member is replaced after {seconds} seconds (spec.repair.nodeTimeoutSeconds)");
     }
 }

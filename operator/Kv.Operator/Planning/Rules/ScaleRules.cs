@@ -6,7 +6,9 @@ public static class ScaleRules
     /// <summary>If some are to go, those that do not serve go first, rather than being repaired.</summary>
     public static ClusterAction? RemoveSick(Scene scene)
     {
-        bool isTooMany = scene.StayingCount > scene.Wanted.Replicas;
+        // A resumed claim may belong to a member that left long ago. It must not push out one that is still starting.
+        int former = scene.Ready.Count(member => member is { Entry: null, Volume.IsResumed: true });
+        bool isTooMany = scene.StayingCount - former > scene.Wanted.Replicas;
         MemberScene? sick = scene.Ready
             .Where(member => member is { IsHealthy: false, Entry: not null })
             .MaxBy(member => member.Record.Serial);
@@ -28,7 +30,7 @@ public static class ScaleRules
         if (!scene.Quorum.IsWhole)
             return scene.Wait("all voters to become healthy");
 
-        int serial = scene.Found.Record.NextSerial;
+        int serial = scene.NextFreeSerial();
         return new ClusterAction.Join(
             scene.Wanted.MemberName(serial),
             serial,

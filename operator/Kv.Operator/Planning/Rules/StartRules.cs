@@ -7,11 +7,13 @@ public static class StartRules
     public static ClusterAction? TakeInHand(Scene scene) =>
         scene.Found.HasFinalizer ? null : new ClusterAction.TakeInHand("Adding the finalizer to the new cluster.");
 
-    /// <summary>What stands where ours should be is never taken over, overwritten or deleted.</summary>
+    /// <summary>Another owner's objects are never taken over, overwritten or deleted.</summary>
     public static ClusterAction? RefuseForeignObjects(Scene scene)
     {
         foreach (MemberScene member in scene.Members)
         {
+            if (ResumeRules.ResolveCollision(scene, member) is { } resolution)
+                return resolution;
             if (member.Volume is { IsOurs: false })
             {
                 return new ClusterAction.Blocked(
@@ -34,6 +36,9 @@ public static class StartRules
     /// <summary>A status can be lost, say by a restore of the API's own store. Volumes remember.</summary>
     public static ClusterAction? Recall(Scene scene)
     {
+        if (ResumeRules.Resume(scene) is { } resuming)
+            return resuming;
+
         VolumeFound[] ours =
         [
             .. scene.Found.Volumes
@@ -91,7 +96,7 @@ public static class StartRules
                     "remain. Delete them to start an empty cluster, or create a new KvCluster from a snapshot.");
             }
 
-            int serial = scene.Found.Record.NextSerial;
+            int serial = scene.NextFreeSerial();
             return new ClusterAction.Join(
                 scene.Wanted.MemberName(serial), serial, IsSeed: true, "It is the cluster's first member.");
         }
@@ -102,6 +107,8 @@ public static class StartRules
             return new ClusterAction.CreateVolume(seed.Name, "This is the cluster's first member.");
         if (seed.Volume.IsTerminating)
             return ReattachRules.Unmount(scene, seed);
+        if (VolumeRules.CorrectClass(scene, seed) is { } correction)
+            return correction;
         if (seed.Pod is null)
         {
             return new ClusterAction.CreatePod(

@@ -14,7 +14,7 @@ public static class VolumeRules
                 .OrderBy(member => member.IsLeader).ThenBy(member => member.Record.Serial),
         ];
         MemberScene? ready = members.FirstOrDefault(member =>
-            IsGrowing(scene, member.Volume!) && member.Volume!.AwaitsRestart && member.Pod is not null);
+            IsGrowing(scene, member.Volume!) && CanRemountHelp(member) && !MayGrowOnline(scene, member.Volume!));
         if (ready is not null)
             return RollRules.Restart(scene, ready, "Its volume must be remounted to expand the file system.");
         if (scene.Found.ResizeRefusal is not null)
@@ -54,8 +54,7 @@ public static class VolumeRules
         }
 
         return scene.Ready.FirstOrDefault(member => member.HasVolume && IsGrowing(scene, member.Volume!)) is { } growing
-            ? new ClusterAction.Wait(
-                $"the volume of {growing.Name} to expand: {growing.Volume!.TroubleText}".TrimEnd(':', ' '), Recheck)
+            ? new ClusterAction.Wait($"the volume of {growing.Name} to expand{GrowthSuffix(scene, growing)}", Recheck)
             : null;
     }
 
@@ -78,7 +77,7 @@ public static class VolumeRules
                 : null;
         }
 
-        return member.Volume.AwaitsRestart
+        return CanRemountHelp(member)
             ? new ClusterAction.DeletePod(
                 member.Name,
                 member.Pod!.Uid,
@@ -97,4 +96,40 @@ public static class VolumeRules
     internal static bool IsGrowing(Scene scene, VolumeFound volume) =>
         volume.CapacityBytes != 0 &&
         volume.CapacityBytes < Math.Min(volume.RequestedBytes, scene.Wanted.VolumeBytes);
+
+    /// <summary>Describes a claim that requests more than the spec; null if there is none.</summary>
+    internal static string? DescribeOversized(Scene scene) =>
+        scene.Ready.FirstOrDefault(member => member.Volume?.RequestedBytes > scene.Wanted.VolumeBytes) is { } large
+            ? $"The volume of {large.Name} requests {large.Volume!.RequestedBytes} bytes and cannot shrink to " +
+                "spec.storage.size. Raise spec.storage.size to match."
+            : null;
+
+    /// <summary>Recreates the first member's claim in another class. Only for a cluster that has not formed.</summary>
+    internal static ClusterAction? CorrectClass(Scene scene, MemberScene seed)
+    {
+        VolumeFound volume = seed.Volume!;
+        string? wanted = scene.Wanted.StorageClass;
+        string? requested = volume.RequestedClass ?? (wanted is null ? null : volume.StorageClass);
+        return requested != wanted && volume.MarkedFor == 0 && seed.IsIdle
+            ? new ClusterAction.DeleteVolume(
+                seed.Name, volume.Uid, volume.Version, "The storage class was changed before the cluster formed.")
+            : null;
+    }
+
+    /// <summary>A pod that is younger than the pending resize has already remounted the volume.</summary>
+    private static bool CanRemountHelp(MemberScene member) =>
+        member is { Volume: { AwaitsRestart: true } volume, Pod: { } pod } &&
+        (volume.ResizePendingSince is null || pod.CreatedAt <= volume.ResizePendingSince);
+
+    private static bool MayGrowOnline(Scene scene, VolumeFound volume) =>
+        scene.Now - volume.ResizePendingSince < scene.Wanted.Times.OnlineResizeTimeout;
+
+    private static string GrowthSuffix(Scene scene, MemberScene member)
+    {
+        string trouble = $": {member.Volume!.TroubleText}".TrimEnd(':', ' ', '.');
+        int minutes = (int)scene.Wanted.Times.OnlineResizeTimeout.TotalMinutes;
+        return CanRemountHelp(member)
+            ? $"{trouble}. If its file system does not grow within {minutes} minutes, the member is restarted once"
+            : trouble;
+    }
 }

@@ -1,0 +1,15 @@
+using System.ComponentModel;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Crds;
+
+namespace Kv.Operator.Api;
+
+public sealed class RepairSpec : ApiModel
+{
+    [RangeMinimum(1)]
+    [RangeMaximum(31_536_000)]
+    [Description(
+        "Seconds that a member must be unhealthy on a Kubernetes node that is down before the operator replaces it. " +
+        "Defaults to 600.")]
+    public int? NodeTimeoutSeconds { get; set; }
+}

@@ -1,0 +1,81 @@
+namespace Kv.Operator.Planning.Rules;
+
+/// <summary>Resumes a deleted cluster from its claims. The claims only change owner; the status is then rebuilt from
+/// them as if it had been lost. No member is forced, so Raft keeps a minority from serving outdated data.</summary>
+internal static class ResumeRules
+{
+    private const string Field = "spec.storage.resumeFrom";
+
+    public static ClusterAction? Resume(Scene scene)
+    {
+        if (scene.HasFormed || scene.Members.Count > 0 || scene.Found.Record.Recovery is not null)
+            return null;
+
+        VolumeFound[] marked =
+        [
+            .. scene.Found.Volumes.Where(volume => volume is { MarkedFor: not 0, IsTerminating: false } &&
+                scene.Wanted.SerialOf(volume.Member) >= 0),
+        ];
+        VolumeFound[] old = [.. marked.Where(volume => volume.IsLeftOver)];
+        VolumeFound[] usable = [.. old.Where(volume => volume is { IsStale: false, IsLost: false })];
+
+        // The first claim that changes owner records the choice, so a restarted operator completes the same one.
+        if (marked.FirstOrDefault(volume => volume is { IsOurs: true, IsRetained: false }) is { } taken)
+            return TakeNext(usable, taken.MarkedFor);
+        if (scene.Wanted.ResumeFrom is not 0 and var chosen)
+        {
+            return (ClusterAction?)TakeNext(usable, chosen)
+                ?? Ask($"{Field} names the cluster {chosen:x}, which has no usable volume.", usable);
+        }
+
+        if (old.Length == 0 || scene.Wanted.IgnoresOldVolumes)
+            return null;
+        return DoubtOf(scene, usable) is { } doubt ? Ask(doubt, usable) : TakeNext(usable, usable[0].MarkedFor);
+    }
+
+    /// <summary>Handles a joining member whose claim was left by a deleted KvCluster.</summary>
+    public static ClusterAction? ResolveCollision(Scene scene, MemberScene member)
+    {
+        if (member is not { Record.Phase: MemberPhase.Joining, Volume: { IsLeftOver: true } volume, Pod: null })
+            return null;
+        if (member.Entry is null && (!scene.HasFormed || scene.Found.Members is not null))
+            return new ClusterAction.Forget(member.Name, "A volume of an earlier cluster has its number.");
+        return member.Entry is null || volume.IsStale || volume.HoldsOtherThan(scene.Found.Record.ClusterId)
+            ? null
+            : new ClusterAction.ResumeVolume(member.Name, volume.Uid, "Its member is still in the member list.");
+    }
+
+    private static string? DoubtOf(Scene scene, VolumeFound[] usable)
+    {
+        if (usable.Length == 0)
+            return "A deleted cluster of this name left only lost volumes or volumes of removed members.";
+        if (usable.Any(volume => volume.MarkedFor != usable[0].MarkedFor))
+            return "Several deleted clusters of this name left volumes.";
+        if (scene.Wanted.HasBootstrap)
+            return "A deleted cluster of this name left volumes, but spec.bootstrap names another source of data.";
+
+        HashSet<string> voters = [.. usable.SelectMany(volume => volume.Voters)];
+        Quorum quorum = voters.Count > 0
+            ? new Quorum(voters.Count, usable.Count(volume => voters.Contains(volume.Member)))
+            : new Quorum(scene.Wanted.Replicas, usable.Length);
+        return quorum.Holds
+            ? null
+            : $"A deleted cluster of this name left volumes for only {quorum.Healthy} of {quorum.Voters} members. " +
+                "If it has no quorum after it resumes, recover it with the kvoperator.io/recover annotation.";
+    }
+
+    private static ClusterAction.ResumeVolume? TakeNext(VolumeFound[] usable, ulong clusterId) =>
+        usable.FirstOrDefault(volume => volume.MarkedFor == clusterId) is { } next
+            ? new ClusterAction.ResumeVolume(next.Member, next.Uid, $"It holds data of the cluster {clusterId:x}.")
+            : null;
+
+    private static ClusterAction.Blocked Ask(string doubt, VolumeFound[] usable)
+    {
+        IEnumerable<string> choices = usable.OrderBy(volume => volume.Member, StringComparer.Ordinal)
+            .GroupBy(volume => volume.MarkedFor, volume => volume.Member)
+            .Select(members => $"to \"{members.Key:x}\" to resume from the volumes of {string.Join(", ", members)}")
+            .Append("to None to start without the old data");
+        return new ClusterAction.Blocked(
+            Obstacle.ResumeUncertain, $"{doubt} Set {Field} {string.Join("; or ", choices)}. Unused volumes are kept.");
+    }
+}

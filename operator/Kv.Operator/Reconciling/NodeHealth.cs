@@ -1,0 +1,40 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>Finds out since when a Kubernetes node is down. Nodes of ready pods are not looked up.</summary>
+internal sealed class NodeHealth(IKubernetesClient client, TimeProvider clock)
+{
+    private static readonly TimeSpan TerminationSlack = TimeSpan.FromMinutes(1);
+
+    public static DateTimeOffset? DownSince(V1Node node) =>
+        node.Status?.Conditions?.FirstOrDefault(each => each is { Type: "Ready", Status: not "True" }) is { } down
+            ? FoundReader.TimeOf(down.LastTransitionTime)
+            : null;
+
+    public async Task<DateTimeOffset?> DownSinceAsync(PodFound found, V1Pod pod, CancellationToken stop)
+    {
+        if (found is { Node: "" } or { IsTerminating: false, ReadySince: not null })
+            return null;
+        if (await FindAsync(found.Node, stop) is { } node)
+            return DownSince(node);
+
+        // Without a Node to read, the only sign is a pod that outlives its grace period.
+        DateTimeOffset due = FoundReader.TimeOf(pod.DeletionTimestamp());
+        return found.IsTerminating && clock.GetUtcNow() - due >= TerminationSlack ? due : null;
+    }
+
+    private async Task<V1Node?> FindAsync(string name, CancellationToken stop)
+    {
+        try
+        {
+            return await client.GetAsync<V1Node>(name, cancellationToken: stop);
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden)
+        {
+            return null;
+        }
+    }
+}

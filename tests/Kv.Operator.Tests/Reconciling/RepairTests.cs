@@ -1,0 +1,103 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+public sealed class RepairTests
+{
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task A_member_on_a_dead_node_is_replaced_after_the_timeout(bool isEvicted, bool mayReadNodes)
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        harness.Fate.Forbid = call => !mayReadNodes && call.What == "get V1Node";
+        harness.Kubelet.LoseNodeOf("demo-1");
+        if (isEvicted)
+            harness.Api.MarkDeleted<V1Pod>("demo-1");
+
+        await harness.RunAsync(minutes: 9);
+        Assert.True(harness.Members.IsVoter("demo-1"));
+        await harness.RunAsync(minutes: 6);
+
+        Assert.False(harness.Members.IsVoter("demo-1"));
+        Assert.Equal(("Running", 3), (harness.Cluster!.Status.Phase, harness.Members.VoterCount));
+        Assert.Equal("true", harness.ClaimOf("demo-1")!.GetLabel(Names.Retained));
+    }
+
+    [Theory]
+    [InlineData("kv-node", "OOMKilled", "", false)]
+    [InlineData("kv-node", "Error", "No space left on device", false)]
+    [InlineData("kv-node", "Error", "kv-node: invalid configuration:\n  unknown flag", false)]
+    [InlineData("istio-proxy", "Error", "", false)]
+    [InlineData("kv-node", "Error", "checksum mismatch", true)]
+    public async Task Only_crashes_that_the_data_may_explain_cost_a_volume(
+        string container, string reason, string message, bool isReplaced)
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+
+        Crash(harness, container, reason, message, restarts: 9);
+        await harness.RunAsync(minutes: 20);
+
+        Assert.Equal(!isReplaced, harness.Members.IsVoter("demo-1"));
+        Assert.DoesNotContain(harness.Events, each => each.Contains("RestartPod", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Restarts_that_a_member_recovered_from_do_not_count()
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        harness.Kubelet.Frozen.Add("demo-1");
+        harness.Api.Change<V1Pod>("demo-1", pod => pod.Status.ContainerStatuses![0].RestartCount = 8);
+        await harness.StepAsync();
+
+        Crash(harness, "kv-node", "Error", "", restarts: 9);
+        await harness.RunAsync(minutes: 1);
+
+        Assert.True(harness.Members.IsVoter("demo-1"));
+    }
+
+    [Fact]
+    public async Task The_volume_of_a_member_with_a_full_disk_can_be_expanded()
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        Crash(harness, "kv-node", "Error", "No space left on device", restarts: 9);
+
+        harness.Change(cluster => cluster.Spec.Storage.Size = "2Gi");
+        await harness.RunAsync(minutes: 1);
+
+        Assert.Equal(2L << 30, harness.ClaimOf("demo-1")!.Status.Capacity!["storage"].ToInt64());
+    }
+
+    [Fact]
+    public async Task A_cluster_of_two_says_that_it_blocks_drains()
+    {
+        using var harness = new Harness(2);
+        await harness.SettleAsync();
+
+        Assert.Contains("block node drains", harness.Cluster!.Status.Message, StringComparison.Ordinal);
+    }
+
+    private static void Crash(Harness harness, string container, string reason, string message, int restarts)
+    {
+        var crashed = new V1ContainerStatus
+        {
+            Name = container,
+            RestartCount = restarts,
+            State = new() { Terminated = new() { ExitCode = 1, Reason = reason, Message = message } },
+        };
+        harness.Kubelet.Frozen.Add("demo-1");
+        harness.Api.Change<V1Pod>("demo-1", pod =>
+        {
+            pod.Status.Conditions = [];
+            pod.Status.ContainerStatuses =
+                [crashed, .. pod.Status.ContainerStatuses!.Where(each => each.Name != container)];
+        });
+    }
+}

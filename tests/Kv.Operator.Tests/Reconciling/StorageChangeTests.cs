@@ -1,0 +1,82 @@
+using Kv.Kubernetes.Models;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+public sealed class StorageChangeTests
+{
+    [Fact]
+    public async Task A_file_system_gets_time_to_grow_online_and_is_remounted_only_once()
+    {
+        using Harness harness = await GrowingAsync();
+        var pending = new V1PersistentVolumeClaimCondition
+        {
+            Type = "FileSystemResizePending",
+            Status = "True",
+            LastTransitionTime = harness.Clock.GetUtcNow().UtcDateTime,
+        };
+        harness.Api.Change<V1PersistentVolumeClaim>("data-demo-0", claim => claim.Status.Conditions = [pending]);
+
+        await harness.RunAsync(minutes: 4);
+        Assert.Equal(1, harness.Laws.CreatedOf<V1Pod>());
+        Assert.Contains("restarted once", harness.Cluster!.Status.Message, StringComparison.Ordinal);
+        await harness.RunAsync(minutes: 15);
+        Assert.Equal(2, harness.Laws.CreatedOf<V1Pod>());
+    }
+
+    [Theory]
+    [InlineData(false, "matches its spec")]
+    [InlineData(true, "requests 107374182400 bytes and cannot shrink")]
+    public async Task A_lowered_size_is_applied_or_reported(bool isRefused, string expected)
+    {
+        using Harness harness = await GrowingAsync();
+        harness.Fate.Forbid = call => isRefused && call.What == "update V1PersistentVolumeClaim";
+
+        harness.Change(cluster => cluster.Spec.Storage.Size = "1Gi");
+        await harness.RunAsync(minutes: 3);
+
+        Assert.Contains(expected, harness.Cluster!.Status.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("1", "Invalid")]
+    [InlineData("1073741824", "Running")]
+    public async Task A_size_whose_unit_was_forgotten_is_refused(string size, string phase)
+    {
+        using var harness = new Harness(1);
+        harness.Change(cluster => cluster.Spec.Storage.Size = size);
+
+        await harness.RunAsync(minutes: 3);
+
+        Assert.Equal(phase, harness.Cluster!.Status.Phase);
+    }
+
+    [Theory]
+    [InlineData("typo", "fast")]
+    [InlineData("typo", null)]
+    [InlineData(null, "fast")]
+    public async Task A_storage_class_can_be_corrected_before_there_is_data(string? wrong, string? right)
+    {
+        using var harness = new Harness(1);
+        harness.Change(cluster => cluster.Spec.Storage.StorageClassName = wrong);
+        harness.Kubelet.Troubles["demo-0"] = PodTrouble.Unschedulable;
+        await harness.RunAsync(minutes: 2);
+
+        harness.Change(cluster => cluster.Spec.Storage.StorageClassName = right);
+        await harness.RunAsync(minutes: 2);
+        harness.Kubelet.Troubles.Clear();
+        await harness.SettleAsync();
+
+        Assert.Equal(right, harness.ClaimOf("demo-0")!.Spec.StorageClassName);
+    }
+
+    private static async Task<Harness> GrowingAsync()
+    {
+        var harness = new Harness(1);
+        await harness.SettleAsync();
+        harness.Kubelet.Frozen.Add("data-demo-0");
+        harness.Change(cluster => cluster.Spec.Storage.Size = "100Gi");
+        await harness.RunAsync(minutes: 1);
+        return harness;
+    }
+}
