@@ -87,7 +87,7 @@ config:
   leaderElection: true
   # -- Log format: json or text.
   logFormat: json
-  # -- Seconds that an updated member has to become healthy before the rolling update is reported as stalled.
+  # -- Seconds to wait for an updated member to become healthy before the rolling update is reported as stalled.
   rollDeadlineSeconds: 600
   # -- Seconds to wait between the steps of a CA rotation.
   trustSettlingSeconds: 300
@@ -147,7 +147,7 @@ affinity: {}
 topologySpreadConstraints: []
 # -- PriorityClass of the operator pod.
 priorityClassName: ""
-# -- Seconds that the operator has to shut down before it is killed.
+# -- Seconds to wait for the operator to shut down before it is killed.
 terminationGracePeriodSeconds: 10
 # -- Number of old ReplicaSets kept for rollbacks.
 revisionHistoryLimit: 3

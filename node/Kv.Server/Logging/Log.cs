@@ -60,11 +60,11 @@ internal static partial class Log
     public static partial void RepairedMembers(ILogger log, string path, IEnumerable<string> repairs);
 
     [LoggerMessage(LogLevel.Warning,
-        "refused to add another learner: a member is unreachable, is etcd, or is an older kv-node")]
+        "refused to add another learner: a member is unreachable, runs etcd, or runs an older kv-node")]
     public static partial void RefusedLearner(ILogger log, string memberId, string memberName);
 
     [LoggerMessage(LogLevel.Error,
-        "another member accepted a write of API v2, which this member does not keep; further ones are not reported")]
+        "ignored an API v2 write that another member accepted; further API v2 writes are not logged")]
     public static partial void IgnoredV2Write(ILogger log, string path);
 
     [LoggerMessage(LogLevel.Information, "enabled backend quota")]

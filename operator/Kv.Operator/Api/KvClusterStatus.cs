@@ -44,7 +44,7 @@ public sealed class KvClusterStatus : ApiModel
 
     [Description(
         "Image that the members run. If the spec sets neither image nor version, the operator keeps using this " +
-        "image, so a new default version does not restart the members.")]
+        "image. Changing the operator's default version therefore does not restart the members.")]
     public string? Image { get; set; }
 
     [Description(

@@ -49,7 +49,7 @@ public sealed record RecoveryRequest(string Text)
         }
 
         if (request.Survivor.Length > 0 == request.Snapshot.Length > 0)
-            return request with { Problem = $"The recover annotation needs one survivor or one snapshot. {Form}." };
+            return request with { Problem = $"The recover annotation must set either survivor or snapshot. {Form}." };
         return confirmed == clusterUid
             ? request
             : request with

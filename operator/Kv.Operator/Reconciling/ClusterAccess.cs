@@ -39,7 +39,7 @@ public sealed class ClusterAccess
     public string OnDenied(ClusterLayout layout, MemberTrust? trust, string error)
     {
         _readAt = default;
-        return $"Authentication is enabled, and the cluster refuses the operator ({error}). {Advice(layout, trust)}";
+        return $"Authentication is enabled, and the operator was denied access ({error}). {Advice(layout, trust)}";
     }
 
     private string Advice(ClusterLayout layout, MemberTrust? trust)

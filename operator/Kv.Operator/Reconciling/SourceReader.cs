@@ -107,7 +107,7 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls,
             ? new SourceFound(id)
             {
                 Obstacle = Obstacle.EtcdUnreachable,
-                Trouble = "The etcd members that respond have no quorum. Repair the etcd cluster first.",
+                Trouble = "The reachable etcd members have no quorum. Repair the etcd cluster first.",
             }
             : new SourceFound(id);
     }

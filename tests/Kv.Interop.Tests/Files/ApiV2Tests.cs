@@ -37,7 +37,7 @@ public sealed class ApiV2Tests : IDisposable
         {
             Assert.Equal(1, refused.ExitCode);
             Assert.Contains(
-                "2 keys of etcd's API v2, the first is /config/a", refused.Output, StringComparison.Ordinal);
+                "2 keys of etcd's API v2, including /config/a", refused.Output, StringComparison.Ordinal);
             Assert.Contains("--v2-deprecation=write-only-drop-data", refused.Output, StringComparison.Ordinal);
         }
 

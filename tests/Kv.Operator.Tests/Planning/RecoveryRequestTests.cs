@@ -19,8 +19,8 @@ public sealed class RecoveryRequestTests
     [InlineData("survivor=demo-2", "The recover annotation is not confirmed: add confirm=u-1.")]
     [InlineData(
         "survivor=demo-2,confirm=u-0", "The recover annotation confirms the wrong UID. This KvCluster's UID is u-1.")]
-    [InlineData("confirm=u-1", "The recover annotation needs one survivor or one snapshot. ")]
-    [InlineData("survivor=a,snapshot=b,confirm=u-1", "The recover annotation needs one survivor or one snapshot. ")]
+    [InlineData("confirm=u-1", "The recover annotation must set either survivor or snapshot. ")]
+    [InlineData("survivor=a,snapshot=b,confirm=u-1", "The recover annotation must set either survivor or snapshot. ")]
     [InlineData("survivor=a,survivor=b,confirm=u-1", "The recover annotation has an invalid part, 'survivor=b'. ")]
     [InlineData("survivor=,confirm=u-1", "The recover annotation has an invalid part, 'survivor='. ")]
     [InlineData("yes", "The recover annotation has an invalid part, 'yes'. ")]

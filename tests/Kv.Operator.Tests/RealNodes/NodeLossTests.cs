@@ -38,6 +38,7 @@ public sealed class NodeLossTests : RealNodeTest
         {
             node.HostOneMember(spec);
             spec.Storage.StorageClassName = "node-local";
+            spec.Repair = new() { NodeTimeoutSeconds = 5 };
         });
         await cluster.UntilReadyAsync();
         V1Pod lost = node.PodOf(cluster);

@@ -27,7 +27,7 @@ public static class QuorumRules
         {
             return new ClusterAction.Blocked(
                 Obstacle.Corrupt,
-                "The cluster has no quorum of healthy members without a CORRUPT alarm. " +
+                "The cluster has no quorum: too many members are unhealthy or have a CORRUPT alarm. " +
                 "Recover it with the kvoperator.io/recover annotation.");
         }
 

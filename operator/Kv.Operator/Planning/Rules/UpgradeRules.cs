@@ -37,7 +37,7 @@ public static class UpgradeRules
                 asked.Attempt,
                 asked.At,
                 upgrade.From,
-                $"The upgrade to {upgrade.To} starts once it is verified."),
+                $"The upgrade to {upgrade.To} starts once the snapshot is verified."),
             { IsOurs: false } => Ask(scene, upgrade, asked.Attempt + 1),
             { IsGood: true } => new ClusterAction.AcceptSnapshot(
                 asked.Name, $"The snapshot {asked.Name} is verified. The upgrade can start."),
@@ -67,7 +67,7 @@ public static class UpgradeRules
             attempt,
             scene.Now,
             upgrade.From,
-            $"The upgrade to {upgrade.To} starts once it is verified.");
+            $"The upgrade to {upgrade.To} starts once the snapshot is verified.");
     }
 
     private static ClusterAction.Blocked Report(
