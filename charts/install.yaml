@@ -1048,7 +1048,7 @@ spec:
                 type: integer
                 format: int64
               image:
-                description: Image that the members run. If the spec sets neither image nor version, the operator keeps using this image, so a new default version does not restart the members.
+                description: "Image that the members run. If the spec sets neither image nor version, the operator keeps using this image. Changing the operator's default version therefore does not restart the members."
                 type: string
               lastRecovery:
                 description: The most recent finished recovery from quorum loss.

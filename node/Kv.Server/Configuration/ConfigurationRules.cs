@@ -65,8 +65,10 @@ internal static class ConfigurationRules
             if (!url.CanBeBound)
                 settings.Faults.Add($"--{name}: expected IP in URL for binding ({url})");
             if (url.IsUnix && Encoding.UTF8.GetByteCount(url.Host) > SocketNameBytesMax)
+            {
                 settings.Faults.Add(
                     $"--{name}: a Unix socket path must not be longer than {SocketNameBytesMax} bytes ({url})");
+            }
         }
 
         if (settings.Urls(name).Count == 0 && FlagTable.Find(name)!.Default.Length > 0)

@@ -46,13 +46,19 @@ internal sealed class MemberChoice : IDisposable
     private static AskedMember[] Choose(AskedMember[] members, TakeOptions options)
     {
         if (members.Length == 0)
+        {
             throw new CommandFailedException(
                 $"no member responded at {string.Join(',', options.Endpoints)}; check the endpoints and the TLS "
                 + "settings");
+        }
+
         ulong[] clusters = [.. members.Select(member => member.ClusterId).Distinct()];
         if (clusters.Length > 1)
+        {
             throw new CommandFailedException(
                 "the endpoints belong to different clusters, so no snapshot was taken; check --endpoints");
+        }
+
         if (options.ClusterId != 0 && options.ClusterId != clusters[0])
         {
             throw new CommandFailedException(

@@ -14,7 +14,7 @@ public sealed class ResumeScenarios(ScenarioSite site)
     {
         site.Operator.Start();
         string name = site.NextName("again");
-        ByteString key = ByteString.CopyFromUtf8("kept");
+        var key = ByteString.CopyFromUtf8("kept");
         string? id;
         await using (ScenarioCluster first = await ScenarioCluster.CreateNamedAsync(
             site, name, spec => spec.Storage.Retention.WhenDeleted = VolumeRetention.Retain))
