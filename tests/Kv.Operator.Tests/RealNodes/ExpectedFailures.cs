@@ -19,8 +19,6 @@ internal static class ExpectedFailures
             "JobAnswer reads the first container status, which is the sidecar's.",
         [nameof(NamespacePolicyTests.A_snapshot_completes_under_a_quota_without_default_limits)] =
             "The snapshot Job sets no resources, so the quota rejects its pod.",
-        [nameof(VolumeTests.An_unwritable_volume_is_reported_in_words_and_used_once_it_is_writable)] =
-            "FoundReader copies the node's JSON log line into the status.",
     };
 
     /// <param name="defect">What the current test saw, if it saw the defect.</param>

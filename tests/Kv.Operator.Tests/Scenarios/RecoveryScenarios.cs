@@ -23,7 +23,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
     private const int Keys = 200;
 
     private static readonly TimeSpan ToldWithin = TimeSpan.FromSeconds(ScenarioSite.IsForeign ? 90 : 30);
-    private static readonly TimeSpan LossToldWithin = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan LossToldWithin = TimeSpan.FromSeconds(ScenarioSite.IsForeign ? 150 : 60);
     private static readonly TimeSpan Observed = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
 

@@ -8,8 +8,9 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>A cluster whose clients and members speak TLS by certificates of the operator.</summary>
+[Collection(ScenarioCollection.Name)] // alone, because no request may time out
 [Kubernetes(KubernetesAttribute.Real)]
-public sealed class TrustScenarios(ScenarioSite site, ITestOutputHelper output) : IClassFixture<ScenarioSite>
+public sealed class TrustScenarios(ScenarioSite site, ITestOutputHelper output)
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
 
