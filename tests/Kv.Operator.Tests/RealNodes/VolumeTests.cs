@@ -1,4 +1,3 @@
-using Kv.Kubernetes;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
