@@ -37,6 +37,8 @@ install_packages() {
     return "$status"
 }
 
+can_run_real_cluster() { [ "$(id -u)" = 0 ] && command -v micromamba > /dev/null; }
+
 ensure_tools() {
     local missing=()
     command -v etcd >/dev/null || missing+=(etcd-server)
@@ -52,6 +54,7 @@ ensure_tools() {
     command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
     command -v debootstrap >/dev/null || missing+=(debootstrap)
     command -v ip >/dev/null || missing+=(iproute2)
+    if can_run_real_cluster; then mapfile -t -O "${#missing[@]}" missing < <(bash tests/tools/cluster.sh packages); fi
     if [ "${#missing[@]}" -gt 0 ]; then
         say "installing ${missing[*]}"
         install_packages "${missing[@]}" || say "could not install ${missing[*]}: tests that need them will fail"
@@ -116,17 +119,33 @@ end_format() {
 # The operator, and what the sandbox takes for Kubernetes, are judged by Kubernetes itself, which keeps its objects in a node
 # of ours. Without micromamba, which fetches it, all of it is done in the sandbox.
 run_operator_tests() {
-    local programs wrap=()
+    local programs wrap=() not_real=()
     if ! command -v micromamba > /dev/null; then
         say "no micromamba, and so no Kubernetes: its tests run in the sandbox"
         run_tests Kv.Operator.Tests
         return
     fi
-    run_tests Kv.Operator.Tests -trait- Kubernetes=own
+    if can_run_real_cluster; then
+        run_real_cluster_tests
+        not_real=(-trait- Kubernetes=real)
+    else
+        say "not root, so no real nodes: their scenarios run in the sandbox, and the tests in RealNodes are skipped"
+    fi
+    run_tests Kv.Operator.Tests -trait- Kubernetes=own "${not_real[@]}"
     programs=$(bash tests/tools/get-kubernetes.sh) || say "no Kubernetes: tests that need it will fail"
     wrap=(bash tests/tools/in-network.sh)
     KV_KUBERNETES=${programs:-/nowhere} run_tests Kv.Operator.Tests \
-        -trait Kubernetes=own -trait Kubernetes=both -trait- Kubernetes=sandbox
+        -trait Kubernetes=own -trait Kubernetes=both -trait- Kubernetes=sandbox "${not_real[@]}"
+}
+
+# These tests mostly wait, so more of them run at once than there are cores. If this script dies, the cluster ends too.
+run_real_cluster_tests() {
+    local -x KV_CLUSTER_DIR=/var/tmp/kv-cluster-$$
+    local wrap=(bash tests/tools/cluster.sh run) failed_before=$failed
+    step "start the real cluster" bash tests/tools/cluster.sh up --owner $$ || return
+    run_tests Kv.Operator.Tests -trait Kubernetes=real -maxThreads 4
+    [ "$failed" = "$failed_before" ] || bash tests/tools/cluster.sh report
+    step "end the real cluster" bash tests/tools/cluster.sh down
 }
 
 test_projects() {
