@@ -13,6 +13,11 @@ internal sealed class LogCollector(LogSnapshot? from)
     private LogSnapshot _jump;
     private bool _hasFrom;
 
+    // The term of the log's own entry at the snapshot's index; 0 if it has none. If the snapshot has another term, it
+    // came from the leader and replaced the whole log, including the entries after its index.
+    private ulong _termAtFrom;
+    private bool _isTailReplaced;
+
     public LogMetadata? Metadata { get; private set; }
 
     public LogState State { get; private set; }
@@ -41,6 +46,10 @@ internal sealed class LogCollector(LogSnapshot? from)
     public LogContents Finish(ulong firstIndex, LogPlace place, LogTornTail? tornTail)
     {
         LogSnapshot wanted = from!.Value;
+        if (_isTailReplaced)
+            _entries.Clear();
+        if (_isTailReplaced && _jump.Index == 0)
+            LastIndex = wanted.Index;
         CheckCompleteness(wanted, place);
         return new LogContents(Metadata!.Value, State, wanted, _entries, Committed(), firstIndex, tornTail);
     }
@@ -109,8 +118,17 @@ internal sealed class LogCollector(LogSnapshot? from)
             return true;
         }
 
+        _isTailReplaced &= entry.Index > wanted.Index + 1;
         if (entry.Index <= wanted.Index)
+        {
+            // The snapshot covers this entry, but it still overwrites all later ones. If they came back, the log would
+            // end in an old term, and this member would vote for a candidate that lacks committed entries.
+            _termAtFrom = entry.Index == wanted.Index ? entry.Term : 0;
+            _entries.Clear();
+            ForgetJump(wanted);
             return true;
+        }
+
         if (entry.Index <= _jump.Index)
             ForgetJump(wanted);
         if (entry.Index > LastIndex + 1)
@@ -162,6 +180,7 @@ internal sealed class LogCollector(LogSnapshot? from)
             }
 
             _hasFrom = true;
+            _isTailReplaced = _termAtFrom != 0 && _termAtFrom != wanted.Term;
         }
 
         if (snapshot.Index > LastIndex)
