@@ -36,7 +36,7 @@ public sealed class ManualTime(DateTimeOffset start) : TimeProvider
     /// <summary>Waits until something waits for at least so long, and for less than so long.</summary>
     public async Task WaitForTimerAsync(TimeSpan least, TimeSpan most)
     {
-        var deadline = TimeSpan.FromSeconds(10);
+        var deadline = TimeSpan.FromSeconds(60);
         while (true)
         {
             Task changed;

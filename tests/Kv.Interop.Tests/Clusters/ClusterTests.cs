@@ -38,7 +38,7 @@ public sealed class ClusterTests
         NodeProcess[] others = [.. cluster.Nodes.Values.Where(node => node != paused)];
         await using var writer = new SteadyWriter("pause/", () => others);
 
-        await paused.SendAsync("STOP");
+        await paused.PauseAsync();
         await writer.MoreAsync(1, FailoverMax);
         await writer.MoreAsync(50, LoadMax);
         await paused.SendAsync("CONT");

@@ -114,7 +114,7 @@ public sealed class HistoryClusterTests
         await MustListAsync(cluster, data.Members);
 
         NodeProcess[] others = [.. cluster.Nodes.Values.Where(node => node.Settings.Name != lone)];
-        await Task.WhenAll(others.Select(node => node.SendAsync("STOP")));
+        await Task.WhenAll(others.Select(node => node.PauseAsync()));
         await cluster.RefuseAsync(lone, "KV/Put", Put("lone"));
         await Task.WhenAll(others.Select(node => node.SendAsync("CONT")));
 

@@ -27,7 +27,7 @@ public sealed class LeadershipTests(ITestOutputHelper output)
         NodeProcess other = cluster.Nodes.Values.First(node => node != paused);
         using ShortLeases leases = await ShortLeases.GrantAsync(other.Url, LeaseCount);
 
-        await paused.SendAsync("STOP");
+        await paused.PauseAsync();
         await leases.KeepForAsync(ShortLeases.Ttl * 2);
         await paused.SendAsync("CONT");
 

@@ -114,6 +114,18 @@ public sealed class NodeProcess : IAsyncDisposable
             await ProgramRun.StartAsync("/bin/kill", ["-" + signal, $"{_process.Id}"]);
     }
 
+    /// <summary>Sends SIGSTOP and waits for its effect: the threads run on until one of them has handled it.</summary>
+    public async Task PauseAsync()
+    {
+        await SendAsync("STOP");
+        using var deadline = new CancellationTokenSource(StopMax);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        while (!IsStopped(await File.ReadAllTextAsync($"/proc/{_process.Id}/status", deadline.Token)))
+            await timer.WaitForNextTickAsync(deadline.Token);
+
+        static bool IsStopped(string status) => status.Contains("State:\tT", StringComparison.Ordinal);
+    }
+
     /// <summary>Waits until it ends of itself; the test fails if it does not.</summary>
     public async Task WaitForExitAsync()
     {
