@@ -75,6 +75,8 @@ members:
 config:
   # -- DNS domain of the Kubernetes cluster, used as the suffix of Service host names.
   clusterDomain: cluster.local
+  # -- CIDR ranges in which the operator may connect to an etcd cluster to adopt it. An empty list allows all addresses, and [none] allows none.
+  adoptionRanges: []
   # -- Maximum number of clusters that are reconciled concurrently.
   workers: 8
   client:

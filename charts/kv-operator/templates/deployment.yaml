@@ -60,6 +60,9 @@ spec:
             {{- /* Escaped, because $(POD_IP) must expand in the member's pod, not in this one. */}}
             - --member-address={{ .Values.members.listenAddress | replace "$(" "$$(" }}
             - --cluster-domain={{ .Values.config.clusterDomain }}
+            {{- with .Values.config.adoptionRanges }}
+            - --adoption-ranges={{ join "," . }}
+            {{- end }}
             - --workers={{ .Values.config.workers }}
             - --qps={{ .Values.config.client.qps }}
             - --burst={{ .Values.config.client.burst }}

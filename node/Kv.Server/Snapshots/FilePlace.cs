@@ -19,7 +19,7 @@ internal sealed class FilePlace(string path) : ISnapshotPlace
     private readonly string _partial = Beside(path, "partial");
     private readonly string _deleted = Beside(path, "deleted");
 
-    public string Location { get; } = new UriBuilder { Scheme = "file", Host = "", Path = path }.Uri.AbsoluteUri;
+    public string Location { get; } = "file://" + string.Join('/', path.Split('/').Select(Uri.EscapeDataString));
 
     public Task<PlacedSnapshot?> FindAsync(CancellationToken stop) => Task.FromResult(Find());
 

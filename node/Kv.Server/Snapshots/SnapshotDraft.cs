@@ -18,8 +18,15 @@ internal sealed class SnapshotDraft : IAsyncDisposable
         try
         {
             // Without a buffer: on a full disk, what is in one could not be written, nor the file be shortened then.
-            return new SnapshotDraft(new FileStream(
-                path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 0, useAsync: true));
+            return new SnapshotDraft(new FileStream(path, new FileStreamOptions
+            {
+                Mode = FileMode.OpenOrCreate,
+                Access = FileAccess.ReadWrite,
+                Share = FileShare.None,
+                BufferSize = 0,
+                Options = FileOptions.Asynchronous,
+                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            }));
         }
         catch (UnauthorizedAccessException fault)
         {

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Server.Cli;
@@ -11,6 +12,8 @@ namespace Kv.Server.Snapshots;
 /// left to do.</summary>
 internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
 {
+    private const int ReadBackBufferBytes = 1 << 20;
+
     private static readonly RealDisk Disk = new();
 
     private readonly string _scratch = Path.Combine(options.ScratchFolder, $"kv-snapshot-{options.OwnerUid}.db");
@@ -18,6 +21,18 @@ internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
     /// <exception cref="CommandFailedException">No member is fit.</exception>
     /// <exception cref="IOException">It could not be taken, proven or put there.</exception>
     public async Task<TakenSnapshot> RunAsync(CancellationToken stop)
+    {
+        TakenSnapshot taken = await StoreAsync(stop);
+        await using var stored = new BufferedStream(await place.ReadAsync(stop), ReadBackBufferBytes);
+        string sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(stored, stop));
+        return sha256 == taken.Sha256
+            ? taken
+            : throw new IOException(
+                $"{place.Location} reads back with SHA-256 {sha256}, but was written with {taken.Sha256}; "
+                + "check the storage and take a new snapshot");
+    }
+
+    private async Task<TakenSnapshot> StoreAsync(CancellationToken stop)
     {
         if (await FindAsync(stop) is { } earlier)
             return earlier;

@@ -103,6 +103,12 @@ public sealed class KvClusterSpec : ApiModel
     [Description("Settings of the snapshot that the operator takes before it changes the members' version.")]
     public UpgradeSpec? Upgrade { get; set; }
 
+    [ItemsMaximum(16)]
+    [Description(
+        "Destinations that a KvSnapshot of this cluster may use, in addition to the buckets and claims in " +
+        "spec.snapshots and spec.upgrade. If the list names no claim, every claim is allowed except a member's.")]
+    public IList<SnapshotDestination>? AllowedSnapshotDestinations { get; set; }
+
     [Description("Settings of the automatic replacement of members.")]
     public RepairSpec? Repair { get; set; }
 

@@ -27,6 +27,11 @@ internal static class Patterns
         $"^ *{CronMinute}(,{CronMinute})* +{CronHour}(,{CronHour})* +{CronDay}(,{CronDay})* " +
         $"+{CronMonth}(,{CronMonth})* +{CronWeekday}(,{CronWeekday})* *$";
 
+    /// <summary>Finds a <c>..</c> segment, a URL-encoded dot or slash, or a line break or tab in a path.</summary>
+    public const string MisleadingPath = @"(^|/)[.][.](/|$)|%2[eEfF]|[\n\r\t]";
+
+    public const string MisleadingPathText = "cannot contain '..', '%2e', '%2f', tabs or line breaks";
+
     public const string NoSpace = "^\\S+$";
 
     private const string CronStep = "(/[1-9][0-9]?)?";

@@ -75,6 +75,9 @@ public sealed class SnapshotDestination : ApiModel
 [ValidationRule(
     "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')",
     "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'")]
+[ValidationRule(
+    $"!has(self.path) || !self.path.matches('{Patterns.MisleadingPath}')",
+    $"destination.persistentVolumeClaim.path {Patterns.MisleadingPathText}")]
 public sealed class ClaimDestination : ApiModel
 {
     [Required]
@@ -90,6 +93,9 @@ public sealed class ClaimDestination : ApiModel
     public string? Path { get; set; }
 }
 
+[ValidationRule(
+    $"!has(self.prefix) || !self.prefix.matches('{Patterns.MisleadingPath}')",
+    $"destination.s3.prefix {Patterns.MisleadingPathText}")]
 public sealed class S3Destination : S3Store
 {
     [Length(0, 512)]
@@ -119,7 +125,7 @@ public sealed class KvSnapshotStatus : ApiModel
 
     [Description(
         "True if the snapshot passed verification of its checksum, its database pages and its key-value hash at its " +
-        "revision.")]
+        "revision, and was read back from its location.")]
     public bool? Verified { get; set; }
 
     [Description("Time when the snapshot started.")]

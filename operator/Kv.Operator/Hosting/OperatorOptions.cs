@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Operator.Trust;
@@ -102,6 +103,11 @@ public sealed record OperatorOptions
             (options, text) => options with { Defaults = options.Defaults with { DefaultVersion = text } }),
         ("cluster-domain", "DNS domain of the Kubernetes cluster (default: cluster.local).",
             (options, text) => options with { Defaults = options.Defaults with { ClusterDomain = text } }),
+        ("adoption-ranges", "Comma-separated CIDR ranges in which etcd can be adopted, or none (default: all).",
+            (options, text) => options with
+            {
+                Defaults = options.Defaults with { AdoptionRanges = AddressRanges.Parse(text) },
+            }),
         ("member-address", "Address that members listen on; a change restarts them one by one (default: 0.0.0.0).",
             (options, text) => options with { Defaults = options.Defaults with { MemberAddress = text } }),
     ];

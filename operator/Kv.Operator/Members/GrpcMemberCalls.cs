@@ -47,6 +47,8 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
         }
         catch (RpcException refused) when (!stop.IsCancellationRequested)
         {
+            if (InnermostOf(refused) is UnauthorizedAccessException outside)
+                throw new MemberCallException(outside.Message, refused);
             bool isAboutTrust = IsAboutTrust(refused);
             bool isShutOut = !isAboutTrust && IsShutOut(member, refused);
             string detail = (isAboutTrust ? InnermostOf(refused).Message : refused.Status.Detail).Split('\n')[0];

@@ -81,6 +81,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         var handler = new SocketsHttpHandler
         {
             ActivityHeadersPropagator = null,
+            AllowAutoRedirect = false,
+            ConnectCallback = (_, cancelled) => ConnectAsync(member, cancelled),
             ConnectTimeout = ConnectLimit,
             UseCookies = false,
             UseProxy = false,
@@ -91,8 +93,13 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             // The certificate has to be for the host of the address, whatever host the options name. So the address is
             // that host, and where it is found is said here.
             address = new UriBuilder(address) { Host = member.Host }.Uri;
-            handler.ConnectCallback = (_, cancelled) => ConnectAsync(member.Address, cancelled);
-            handler.SslOptions = Tls(trust);
+            handler.SslOptions = Tls(trust, mayDownload: member.Ranges is null);
+        }
+        else if (member.Ranges is not null)
+        {
+            // A server's certificate can name any URL as the place of its issuer.
+            handler.SslOptions.CertificateChainPolicy =
+                new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
         }
 
         var channel = GrpcChannel.ForAddress(address, new GrpcChannelOptions { HttpHandler = handler });
@@ -100,12 +107,16 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         return new Entry(channel, http);
     }
 
-    private static async ValueTask<Stream> ConnectAsync(Uri address, CancellationToken cancelled)
+    private static async ValueTask<Stream> ConnectAsync(MemberEndpoint member, CancellationToken cancelled)
     {
+        Uri address = member.Address;
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(address.Host, address.Port, cancelled);
+            if (member.Ranges is { } ranges)
+                await socket.ConnectAsync(await ranges.ResolveAsync(address.Host, cancelled), address.Port, cancelled);
+            else
+                await socket.ConnectAsync(address.Host, address.Port, cancelled);
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch
@@ -115,12 +126,13 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
     }
 
-    private static SslClientAuthenticationOptions Tls(MemberTrust trust)
+    private static SslClientAuthenticationOptions Tls(MemberTrust trust, bool mayDownload)
     {
         var policy = new X509ChainPolicy
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
             RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = !mayDownload,
         };
         policy.CustomTrustStore.ImportFromPem(trust.Authorities);
         return new SslClientAuthenticationOptions

@@ -9,6 +9,9 @@ public sealed record MemberEndpoint(string Member, Uri Address, string Host)
 
     /// <summary>Null if the spec names no user.</summary>
     public MemberLogin? Login { get; init; }
+
+    /// <summary>The networks that the address must be in; null allows all.</summary>
+    public AddressRanges? Ranges { get; init; }
 }
 
 /// <summary>PEM texts: whom to trust, and what to show when certificates are asked for; empty for nothing.</summary>

@@ -109,6 +109,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>Where members listen, which is not where they are reached.</summary>
     public string ListenAddress => defaults.MemberAddress;
 
+    public OperatorDefaults Defaults => defaults;
+
     public long VolumeBytes => new ResourceQuantity(Spec.Storage.Size).ToInt64();
 
     /// <summary>Where the specification says none, it follows the volumes, and not before all of them have grown.

@@ -1,3 +1,5 @@
+using Kv.Operator.Members;
+
 namespace Kv.Operator.Objects;
 
 /// <summary>What an installation of the operator decides for all clusters.</summary>
@@ -15,4 +17,7 @@ public sealed record OperatorDefaults
     /// <summary>Address that members listen on, as it stands in a URL. All, as a port that is forwarded comes in at
     /// localhost; <c>$(POD_IP)</c> where pods share one network.</summary>
     public string MemberAddress { get; init; } = "0.0.0.0";
+
+    /// <summary>The networks in which etcd clusters can be adopted; null allows all.</summary>
+    public AddressRanges? AdoptionRanges { get; init; }
 }

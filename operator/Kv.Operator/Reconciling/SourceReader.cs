@@ -42,12 +42,13 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls,
         if (fault is not null)
             return SourceLook.Of(Obstacle.EtcdUntrusted, fault);
 
-        Asked[] named = await AskAsync(spec.Endpoints, trust, stop);
+        AddressRanges? ranges = layout.Defaults.AdoptionRanges;
+        Asked[] named = await AskAsync(spec.Endpoints, trust, ranges, stop);
         ulong id = record.ClusterId != 0
             ? record.ClusterId
             : named.Select(each => each.Report?.Answer.ClusterId ?? 0).FirstOrDefault(each => each != 0);
         others ??= OthersIn(layout, id, [.. named.Select(each => each.Report).OfType<MemberReport>()]);
-        Asked[] all = [.. named, .. await AskAsync(Unheard(others ?? [], spec, named), trust, stop)];
+        Asked[] all = [.. named, .. await AskAsync(Unheard(others ?? [], spec, named), trust, ranges, stop)];
         Asked[] good =
         [
             .. all.Where(each => each.Report is { } report && report.Answer.ClusterId == id &&
@@ -153,15 +154,17 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls,
         .Where(url => Uri.TryCreate(url, UriKind.Absolute, out _))
         .Except(spec.Endpoints).Distinct(StringComparer.Ordinal);
 
-    private Task<Asked[]> AskAsync(IEnumerable<string> urls, MemberTrust? trust, CancellationToken stop) =>
-        Task.WhenAll(urls.Select(url => AskAsync(new Uri(url), trust, stop)));
+    private Task<Asked[]> AskAsync(
+        IEnumerable<string> urls, MemberTrust? trust, AddressRanges? ranges, CancellationToken stop) =>
+        Task.WhenAll(urls.Select(url => AskAsync(new Uri(url), trust, ranges, stop)));
 
-    private async Task<Asked> AskAsync(Uri url, MemberTrust? trust, CancellationToken stop)
+    private async Task<Asked> AskAsync(Uri url, MemberTrust? trust, AddressRanges? ranges, CancellationToken stop)
     {
         var endpoint = new MemberEndpoint($"~{url.Authority}", url, url.Host)
         {
             Trust = url.Scheme == "https" ? trust : null,
             Login = login,
+            Ranges = ranges,
         };
         try
         {

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
@@ -19,6 +20,8 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
             return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} does not exist in this namespace.");
         if (cluster.DeletionTimestamp() is not null)
             return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} is being deleted.");
+        if (await FindForbiddenAsync(snapshot, cluster, stop) is { } forbidden)
+            return ("DestinationNotAllowed", forbidden);
         bool hasFormed = cluster.Status?.ClusterId is not null && SnapshotJob.ReadyMembers(cluster).Count > 0;
         if (!hasFormed)
             return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} has no ready member yet.");
@@ -57,8 +60,28 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
         SnapshotDestination destination = spec.Destination;
         if (destination.PersistentVolumeClaim is null == destination.S3 is null)
             return "Set exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3.";
+        if (Regex.IsMatch(AllowedDestinations.FolderOf(destination), Patterns.MisleadingPath))
+            return $"The path or prefix in spec.destination {Patterns.MisleadingPathText}.";
         return spec.Deadline is not null && SpanText.Parse(spec.Deadline) is null
             ? $"spec.deadline is '{spec.Deadline}', but must be a duration such as 90m or 2h."
+            : null;
+    }
+
+    private async Task<string?> FindForbiddenAsync(V1KvSnapshot snapshot, V1KvCluster cluster, CancellationToken stop)
+    {
+        SnapshotDestination destination = snapshot.Spec.Destination;
+        if (!AllowedDestinations.Contain(cluster.Spec, destination))
+        {
+            return $"The KvCluster {cluster.Name()} does not allow snapshots to " +
+                $"{AllowedDestinations.Describe(destination)}. Add it to spec.allowedSnapshotDestinations.";
+        }
+
+        if (destination.PersistentVolumeClaim?.ClaimName is not { } name)
+            return null;
+        V1PersistentVolumeClaim? claim =
+            await client.GetAsync<V1PersistentVolumeClaim>(name, snapshot.Namespace(), stop);
+        return claim?.GetLabel(Names.Member) is { } member
+            ? $"The claim {name} is the data volume of the member {member}. Use a separate claim for snapshots."
             : null;
     }
 

@@ -38,13 +38,15 @@ public sealed class SnapshotSite
         string name = $"{snapshot.Spec.Cluster}/{snapshot.Name()}.db";
         if (snapshot.Spec.Destination.S3 is { } s3)
         {
-            string url = $"s3://{s3.Bucket}/{Below(s3.Prefix, $"{snapshot.Namespace()}/{name}")}";
+            // Earlier releases did not escape the prefix, so only the recorded URL leads to their objects.
+            string url = snapshot.Status?.Location is { Length: > 0 } recorded
+                ? recorded
+                : $"s3://{s3.Bucket}/{Escape(Below(s3.Prefix, $"{snapshot.Namespace()}/{name}"))}";
             return new SnapshotSite(snapshot.Spec.Destination, url, url);
         }
 
         string path = Below(snapshot.Spec.Destination.PersistentVolumeClaim?.Path, name);
-        return new SnapshotSite(
-            snapshot.Spec.Destination, new Uri($"file://{MountPath}/{path}").AbsoluteUri, path);
+        return new SnapshotSite(snapshot.Spec.Destination, $"file://{MountPath}/{Escape(path)}", path);
     }
 
     public IEnumerable<string> Flags() => S3Access.Flags(_destination.S3?.Endpoint, _destination.S3?.Region);
@@ -73,6 +75,11 @@ public sealed class SnapshotSite
             PersistentVolumeClaim = new V1PersistentVolumeClaimVolumeSource { ClaimName = claim },
         };
     }
+
+    /// <summary>Escapes only the characters that would change a URL's meaning, so that other S3 tools can use the
+    /// location as it is. Kubernetes would expand <c>$(NAME)</c> in a container's arguments.</summary>
+    private static string Escape(string path) =>
+        string.Concat(path.Select(each => each is '%' or '#' or '?' or '\\' or '$' ? Uri.HexEscape(each) : $"{each}"));
 
     private static string Below(string? folder, string name) =>
         folder?.Trim('/') is { Length: > 0 } trimmed ? $"{trimmed}/{name}" : name;

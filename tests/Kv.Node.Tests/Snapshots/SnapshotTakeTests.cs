@@ -30,6 +30,7 @@ public sealed class SnapshotTakeTests : IAsyncLifetime
         JsonElement answer = JsonDocument.Parse(output).RootElement;
         byte[] kept = File.ReadAllBytes(Target);
         Assert.Equal(_member.File, kept);
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, new FileInfo(Target).UnixFileMode);
         Assert.True(answer.GetProperty("verified").GetBoolean());
         Assert.Equal(kept.Length, answer.GetProperty("size").GetInt64());
         Assert.Equal(Convert.ToHexStringLower(SHA256.HashData(kept)), answer.GetProperty("sha256").GetString());
@@ -58,6 +59,35 @@ public sealed class SnapshotTakeTests : IAsyncLifetime
 
         Delete("somebody-else"); // nothing is there that is his
         Assert.Equal(_member.File, File.ReadAllBytes(Target));
+    }
+
+    [Fact]
+    public void A_file_that_reads_back_differently_is_not_verified()
+    {
+        Take("me");
+        byte[] stored = File.ReadAllBytes(Target);
+        stored[stored.Length / 2] ^= 1;
+        File.WriteAllBytes(Target, stored);
+
+        (int exit, _, string error) = Take("me");
+
+        Assert.Equal(1, exit);
+        Assert.Contains("one.db reads back with SHA-256", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("team%231", "team#1")]
+    [InlineData("%252e%252e%252fgone", "%2e%2e%2fgone")]
+    [InlineData("a b%3F%5C%24(ü)+|", @"a b?\$(ü)+|")]
+    [InlineData("ü 100%25 %2541", "ü 100% %41")]
+    public void A_location_is_unescaped_once(string escaped, string folder)
+    {
+        (int exit, _, string error) = NodeCommandsTests.Run(
+            "snapshot", "take", "--endpoints", $"{_member.Address}", "--owner", "me",
+            "--to", $"file://{_folder.Path}/{escaped}/one.db");
+
+        Assert.Equal((0, ""), (exit, error));
+        Assert.Equal(_member.File, File.ReadAllBytes(_folder[$"{folder}/one.db"]));
     }
 
     [Fact]

@@ -31,7 +31,7 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
         string claim = await site.NewClaimAsync("backups");
         await CreateAsync("to-claim", cluster.Name, new SnapshotDestination
         {
-            PersistentVolumeClaim = new ClaimDestination { ClaimName = claim, Path = "nightly" },
+            PersistentVolumeClaim = new ClaimDestination { ClaimName = claim, Path = "team#1 at 100%" },
         });
 
         V1KvSnapshot done = await site.UntilOverAsync("to-claim");
@@ -39,8 +39,9 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
 
         string file = Path.Combine(await site.VolumeOfAsync(claim), done.Status.Location!);
         await ExpectGoodAsync(done, file);
-        Assert.Equal($"nightly/{cluster.Name}/to-claim.db", done.Status.Location);
+        Assert.Equal($"team#1 at 100%/{cluster.Name}/to-claim.db", done.Status.Location);
         Assert.Equal([file, file + ".label"], Directory.EnumerateFiles(Path.GetDirectoryName(file)!).Order());
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, new FileInfo(file).UnixFileMode);
         output.WriteLine(await load.MustHoldAsync());
 
         await DeleteSnapshotAsync("to-claim");
@@ -60,10 +61,13 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
             invoker => new KV.KVClient(invoker).PutAsync(new PutRequest { Key = Key, Value = Key }), Patience);
 
         await CreateAsync("to-s3", cluster.Name, new SnapshotDestination { S3 = place });
+        await UntilRefusedAsync("to-s3", "Add it to spec.allowedSnapshotDestinations.");
+        await cluster.ChangeAsync(
+            $$"""{ "allowedSnapshotDestinations": [{ "s3": {{KubernetesJson.Serialize(place)}} }] }""");
         V1KvSnapshot done = await site.UntilOverAsync("to-s3");
         Assert.True(SnapshotReport.IsGood(done), $"{KubernetesJson.Serialize(done.Status)}\n{site.Log}");
         Assert.Equal("it refuses", await store.ReadLineAsync());
-        Assert.Equal($"s3://{S3rver.Bucket}/nightly/{site.Space}/{cluster.Name}/to-s3.db", done.Status.Location);
+        Assert.Equal($"s3://{S3rver.Bucket}/team%231/{site.Space}/{cluster.Name}/to-s3.db", done.Status.Location);
 
         await using ScenarioCluster byName = await BeginAsync(new SnapshotSource { Name = "to-s3" });
         await using ScenarioCluster byPlace = await BeginAsync(new SnapshotSource
@@ -83,6 +87,19 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
         Assert.Empty(store.Objects);
     }
 
+    [Fact]
+    public async Task A_snapshot_to_the_volume_of_a_member_is_refused()
+    {
+        ScenarioCluster cluster = await site.TrioAsync();
+        string member = cluster.Pods[0].Name();
+
+        await CreateAsync(
+            "to-member", cluster.Name, new() { PersistentVolumeClaim = new() { ClaimName = $"data-{member}" } });
+
+        await UntilRefusedAsync("to-member", $"is the data volume of the member {member}");
+        await DeleteSnapshotAsync("to-member");
+    }
+
     public ValueTask DisposeAsync() => site.ReportIfFailedAsync();
 
     private async Task<S3Destination> PlaceAsync(S3rver store)
@@ -100,7 +117,7 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
         return new S3Destination
         {
             Bucket = S3rver.Bucket,
-            Prefix = "nightly",
+            Prefix = "team#1",
             Endpoint = $"http://{store.Address}",
             CredentialsSecret = secret,
         };
@@ -109,7 +126,7 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
     private static S3Location LocationOf(V1KvSnapshot done, S3Destination place) => new()
     {
         Bucket = place.Bucket,
-        Key = done.Status.Location![$"s3://{place.Bucket}/".Length..],
+        Key = Uri.UnescapeDataString(done.Status.Location![$"s3://{place.Bucket}/".Length..]),
         Endpoint = place.Endpoint,
         CredentialsSecret = place.CredentialsSecret,
     };
@@ -141,6 +158,16 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
                 DeletionPolicy = SnapshotDeletion.Delete,
             },
         });
+
+    private async Task UntilRefusedAsync(string name, string cause)
+    {
+        await site.Kubectl.RunAsync(
+            "wait", "-n", site.Space, $"kvsnapshot/{name}", "--timeout=60s",
+            "--for=jsonpath={.status.conditions[0].reason}=DestinationNotAllowed");
+        V1KvSnapshot? refused = await site.Client.GetAsync<V1KvSnapshot>(name, site.Space);
+        Assert.Contains(cause, refused!.Status.Message, StringComparison.Ordinal);
+        Assert.Null(await site.Client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(refused), site.Space));
+    }
 
     private async Task DeleteSnapshotAsync(string name)
     {

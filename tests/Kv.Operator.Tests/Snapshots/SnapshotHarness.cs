@@ -21,7 +21,7 @@ internal sealed class SnapshotHarness : IDisposable
         Api.Add(new V1KvCluster
         {
             Metadata = new V1ObjectMeta { Name = "demo", NamespaceProperty = "default", Uid = "u-1" },
-            Spec = new KvClusterSpec { Snapshots = schedule },
+            Spec = new KvClusterSpec { Snapshots = schedule, AllowedSnapshotDestinations = [ToS3()] },
             Status = new KvClusterStatus
             {
                 ClusterId = "abc",

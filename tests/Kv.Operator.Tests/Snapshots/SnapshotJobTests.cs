@@ -161,7 +161,11 @@ public sealed class SnapshotJobTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     private void SetCluster(string spec) =>
-        _world.Api.Change<V1KvCluster>("demo", each => each.Spec = KubernetesJson.Deserialize<KvClusterSpec>(spec));
+        _world.Api.Change<V1KvCluster>("demo", each =>
+        {
+            each.Spec = KubernetesJson.Deserialize<KvClusterSpec>(spec);
+            each.Spec.AllowedSnapshotDestinations = [SnapshotHarness.ToS3()];
+        });
 
     private (string Requests, string Limits) Resources() => (
         string.Join(' ', Container.Resources?.Requests?.Values ?? []),

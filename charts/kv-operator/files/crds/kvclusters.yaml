@@ -55,6 +55,73 @@ spec:
           spec:
             type: object
             properties:
+              allowedSnapshotDestinations:
+                description: "Destinations that a KvSnapshot of this cluster may use, in addition to the buckets and claims in spec.snapshots and spec.upgrade. If the list names no claim, every claim is allowed except a member's."
+                type: array
+                maxItems: 16
+                items:
+                  type: object
+                  properties:
+                    persistentVolumeClaim:
+                      description: Stores snapshots in a directory on a PersistentVolumeClaim.
+                      type: object
+                      required:
+                      - claimName
+                      properties:
+                        claimName:
+                          description: Name of the PersistentVolumeClaim, in the same namespace.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                        path:
+                          description: Directory for snapshots, relative to the root of the volume. Each file is stored as PATH/CLUSTER/SNAPSHOT.db.
+                          type: string
+                          maxLength: 512
+                      x-kubernetes-validations:
+                      - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
+                        rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
+                      - message: "destination.persistentVolumeClaim.path cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                        rule: "!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                    s3:
+                      description: Stores snapshots in S3 or an S3-compatible object store.
+                      type: object
+                      required:
+                      - bucket
+                      properties:
+                        bucket:
+                          description: Name of the bucket. The bucket must already exist.
+                          type: string
+                          minLength: 3
+                          maxLength: 63
+                          pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
+                        credentialsSecret:
+                          description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                        endpoint:
+                          description: URL of the S3-compatible service. Leave unset for AWS S3.
+                          type: string
+                          minLength: 1
+                          maxLength: 512
+                          pattern: "^https?://[^/\\s]+/?$"
+                        prefix:
+                          description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                          type: string
+                          maxLength: 512
+                        region:
+                          description: Region used to sign requests. Defaults to us-east-1.
+                          type: string
+                          minLength: 1
+                          maxLength: 64
+                      x-kubernetes-validations:
+                      - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                        rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                  x-kubernetes-validations:
+                  - message: set exactly one of destination.persistentVolumeClaim and destination.s3
+                    rule: "has(self.persistentVolumeClaim) != has(self.s3)"
               auth:
                 description: The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they use their client certificates. This field does not enable authentication.
                 type: object
@@ -546,6 +613,8 @@ spec:
                         x-kubernetes-validations:
                         - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
                           rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
+                        - message: "destination.persistentVolumeClaim.path cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                       s3:
                         description: Stores snapshots in S3 or an S3-compatible object store.
                         type: object
@@ -579,6 +648,9 @@ spec:
                             type: string
                             minLength: 1
                             maxLength: 64
+                        x-kubernetes-validations:
+                        - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                     x-kubernetes-validations:
                     - message: set exactly one of destination.persistentVolumeClaim and destination.s3
                       rule: "has(self.persistentVolumeClaim) != has(self.s3)"
@@ -838,6 +910,8 @@ spec:
                         x-kubernetes-validations:
                         - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
                           rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
+                        - message: "destination.persistentVolumeClaim.path cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                       s3:
                         description: Stores snapshots in S3 or an S3-compatible object store.
                         type: object
@@ -871,6 +945,9 @@ spec:
                             type: string
                             minLength: 1
                             maxLength: 64
+                        x-kubernetes-validations:
+                        - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                     x-kubernetes-validations:
                     - message: set exactly one of destination.persistentVolumeClaim and destination.s3
                       rule: "has(self.persistentVolumeClaim) != has(self.s3)"

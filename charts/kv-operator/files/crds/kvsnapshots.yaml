@@ -97,6 +97,8 @@ spec:
                     x-kubernetes-validations:
                     - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
                       rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
+                    - message: "destination.persistentVolumeClaim.path cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                      rule: "!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                   s3:
                     description: Stores snapshots in S3 or an S3-compatible object store.
                     type: object
@@ -130,6 +132,9 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 64
+                    x-kubernetes-validations:
+                    - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                      rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                 x-kubernetes-validations:
                 - message: set exactly one of destination.persistentVolumeClaim and destination.s3
                   rule: "has(self.persistentVolumeClaim) != has(self.s3)"
@@ -223,7 +228,7 @@ spec:
                 type: string
                 format: date-time
               verified:
-                description: True if the snapshot passed verification of its checksum, its database pages and its key-value hash at its revision.
+                description: True if the snapshot passed verification of its checksum, its database pages and its key-value hash at its revision, and was read back from its location.
                 type: boolean
     served: true
     storage: true

@@ -1,0 +1,40 @@
+using System.Net;
+
+namespace Kv.Operator.Members;
+
+/// <summary>The networks in which the operator may connect to an etcd cluster that a manifest names.</summary>
+public sealed class AddressRanges
+{
+    private readonly IPNetwork[] _networks;
+
+    private AddressRanges(IPNetwork[] networks) => _networks = networks;
+
+    /// <param name="text">Comma-separated CIDR ranges, or <c>none</c>.</param>
+    /// <returns>Null if the text is empty, which allows every address.</returns>
+    /// <exception cref="FormatException">A range is not in CIDR notation.</exception>
+    public static AddressRanges? Parse(string text) => text.Trim() switch
+    {
+        "" => null,
+        "none" => new AddressRanges([]),
+        _ => new AddressRanges([.. text.Split(',').Select(each => IPNetwork.Parse(each.Trim()))]),
+    };
+
+    /// <summary>Returns the host's allowed addresses. Connect to these and not to the name, which may resolve
+    /// differently the next time.</summary>
+    /// <exception cref="UnauthorizedAccessException">No address of the host is allowed.</exception>
+    public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken stop)
+    {
+        IPAddress[] found = IPAddress.TryParse(host, out IPAddress? literal)
+            ? [literal]
+            : await Dns.GetHostAddressesAsync(host, stop);
+        IPAddress[] allowed =
+        [
+            .. found.Select(each => each.IsIPv4MappedToIPv6 ? each.MapToIPv4() : each)
+                .Where(each => _networks.Any(network => network.Contains(each))),
+        ];
+        return allowed.Length > 0
+            ? allowed
+            : throw new UnauthorizedAccessException(
+                $"{host} is outside the operator's --adoption-ranges. Ask the operator's administrator to allow it.");
+    }
+}

@@ -1,0 +1,43 @@
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>Decides whether a cluster's spec allows a snapshot's destination. Without this check, the right to create
+/// a KvSnapshot would be the right to copy all data to any server.</summary>
+internal static class AllowedDestinations
+{
+    public static bool Contain(KvClusterSpec cluster, SnapshotDestination wanted)
+    {
+        IList<SnapshotDestination> listed = cluster.AllowedSnapshotDestinations ?? [];
+        if (wanted.PersistentVolumeClaim is not null && listed.All(each => each.PersistentVolumeClaim is null))
+            return true;
+        return IsSameStore(cluster.Snapshots?.Destination, wanted) ||
+            IsSameStore(cluster.Upgrade?.Destination, wanted) ||
+            listed.Any(each =>
+                IsSameStore(each, wanted) && FolderOf(wanted).StartsWith(FolderOf(each), StringComparison.Ordinal));
+    }
+
+    public static string Describe(SnapshotDestination destination) => destination.S3 is { } s3
+        ? $"s3://{s3.Bucket}/{FolderOf(destination)} at {ServiceOf(s3)}"
+        : $"/{FolderOf(destination)} on the claim {destination.PersistentVolumeClaim?.ClaimName}";
+
+    /// <summary>The path or prefix with a trailing slash; empty for the root.</summary>
+    public static string FolderOf(SnapshotDestination destination) =>
+        (destination.S3?.Prefix ?? destination.PersistentVolumeClaim?.Path)?.Trim('/') is { Length: > 0 } folder
+            ? folder + "/"
+            : "";
+
+    private static bool IsSameStore(SnapshotDestination? allowed, SnapshotDestination wanted) =>
+        (allowed, wanted) switch
+        {
+            ({ S3: { } one }, { S3: { } other }) => one.Bucket == other.Bucket &&
+                ServiceOf(one).Equals(ServiceOf(other), StringComparison.OrdinalIgnoreCase),
+            ({ PersistentVolumeClaim: { } one }, { PersistentVolumeClaim: { } other }) =>
+                one.ClaimName == other.ClaimName,
+            _ => false,
+        };
+
+    // The region counts because another AWS partition can have a bucket of the same name.
+    private static string ServiceOf(S3Store store) =>
+        store.Endpoint?.TrimEnd('/') ?? $"AWS {store.Region ?? "us-east-1"}";
+}

@@ -1,0 +1,57 @@
+using System.Net;
+using System.Net.Sockets;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Hosting;
+using Kv.Operator.Members;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+using Kv.Operator.Reconciling;
+using Kv.Operator.Tests.Snapshots;
+
+namespace Kv.Operator.Tests.Members;
+
+/// <summary>Follows <c>--adoption-ranges</c> from the command line to the socket.</summary>
+public sealed class AdoptionRangeTests
+{
+    [Theory]
+    [InlineData("", "http://127.0.0.1", true)]
+    [InlineData("127.9.0.0/16, 127.0.0.1/32", "http://localhost", true)]
+    [InlineData("none", "http://127.0.0.1", false)]
+    [InlineData("127.9.0.0/16", "https://127.0.0.1", false)]
+    [InlineData("127.9.0.0/16", "http://localhost", false)]
+    [InlineData("::/0", "http://[::ffff:127.0.0.1]", false)]
+    public async Task The_operator_connects_only_within_the_ranges(string ranges, string host, bool isAllowed)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, port: 0);
+        listener.Start();
+        var etcd = new EtcdSource { Endpoints = [$"{host}:{((IPEndPoint)listener.LocalEndpoint).Port}"] };
+        var cluster = new V1KvCluster
+        {
+            Metadata = new V1ObjectMeta { Name = "demo", NamespaceProperty = "default" },
+            Spec = new KvClusterSpec { Bootstrap = new BootstrapSpec { FromEtcd = etcd } },
+        };
+        var options = OperatorOptions.Parse([$"--adoption-ranges={ranges}"], _ => null, out _);
+        using var world = new SnapshotHarness();
+        using var channels = new MemberChannels(TimeProvider.System);
+        var reader = new SourceReader(world.Api, new GrpcMemberCalls(channels, TimeProvider.System), login: null);
+        var layout = new ClusterLayout(cluster, options.Defaults);
+
+        SourceLook? look = await reader.LookAsync(
+            layout, WantedReader.Read(layout, new PlanTimes()), new ClusterRecord(), [], CancellationToken.None);
+
+        Assert.Equal(isAllowed, listener.Pending());
+        Assert.Equal(Obstacle.EtcdUnreachable, look!.Found.Obstacle);
+        Assert.Equal(!isAllowed, look.Found.Trouble.Contains("--adoption-ranges", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("10.0.0.0")]
+    [InlineData(",")]
+    public void A_malformed_range_stops_the_start(string ranges)
+    {
+        OperatorOptions.Parse([$"--adoption-ranges={ranges}"], _ => null, out IReadOnlyList<string> faults);
+
+        Assert.Equal([$"Invalid value '{ranges}' for --adoption-ranges."], faults);
+    }
+}
