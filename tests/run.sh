@@ -48,6 +48,7 @@ ensure_tools() {
     command -v h2load >/dev/null || missing+=(nghttp2-client)
     command -v xz >/dev/null || missing+=(xz-utils)
     command -v curl >/dev/null || missing+=(curl)
+    command -v jq >/dev/null || missing+=(jq)
     command -v npm >/dev/null || missing+=(npm)
     command -v unzip >/dev/null || missing+=(unzip)
     command -v buildah >/dev/null || missing+=(buildah)
@@ -95,7 +96,10 @@ step() {
 
 build() {
     dotnet restore KvOperator.sln --locked-mode -v q --nologo &&
-        dotnet build KvOperator.sln -c Release --no-restore --disable-build-servers -v q --nologo
+        dotnet build KvOperator.sln -c Release --no-restore -v q --nologo
+    local status=$?
+    dotnet build-server shutdown --vbcscompiler > /dev/null
+    return "$status"
 }
 
 # The images, and out of one of them the node that ships: tests start hundreds of those, as machine code is quick to start.
@@ -106,9 +110,9 @@ images() {
     export KV_NODE="$PWD/artifacts/published/kv-node"
 }
 
-# Most of the time this keeps one core busy, and so it goes on beside what builds the images.
+# This takes minutes of CPU time, so it runs in the background and gets only the time that the other steps leave.
 begin_format() {
-    dotnet format KvOperator.sln --verify-no-changes --no-restore > "$scratch/format" 2>&1 &
+    chrt --idle 0 dotnet format KvOperator.sln --verify-no-changes --no-restore > "$scratch/format" 2>&1 &
     formatting=$!
 }
 
@@ -159,10 +163,10 @@ ensure_tools
 if step "build" build; then
     begin_format
     step "images" images
-    step "format" end_format
     for project in ${*:-$(test_projects)}; do
         if [ "$project" = Kv.Operator.Tests ]; then run_operator_tests; else run_tests "$project"; fi
     done
+    step "format" end_format
 fi
 
 finish

@@ -25,12 +25,14 @@ docker() { # build -f FILE -t TAG .
     case "$*" in *Dockerfile.operator*) runtime=localhost/kv-runtime ;; esac
     shift
     buildah build --layers --isolation chroot --pull-never --format docker --build-arg SDK_IMAGE=localhost/kv-base \
-        --build-arg RUNTIME_IMAGE="$runtime" --volume "$sdk:/usr/share/dotnet:ro" --volume "$packages:$packages" "$@" >&2
+        --build-arg RUNTIME_IMAGE="$runtime" --build-arg NUGET_AUDIT=false \
+        --volume "$sdk:/usr/share/dotnet:ro" --volume "$packages:$packages" "$@" >&2
 }
 
 mapfile -t commands < <(grep '^docker build ' README.md)
 [ "${#commands[@]}" = 2 ] || { echo "build-images.sh: README.md does not say how to build two images" >&2; exit 1; }
-for command in "${commands[@]}"; do
+variant=$(grep '^docker build ' docs/standalone.md)
+for command in "${commands[@]}" "$variant"; do
     eval "${command//REGISTRY/localhost}" < /dev/null
 done
 

@@ -104,6 +104,31 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
         }
     }
 
+    [Theory]
+    [InlineData("node", "node/Kv.Server")]
+    [InlineData("operator", "operator/Kv.Operator")]
+    public async Task An_image_has_an_SBOM_with_the_locked_packages(string name, string project)
+    {
+        JsonNode sbom =
+            JsonNode.Parse(await File.ReadAllTextAsync($"{await images.MountAsync(name)}/app/sbom.cdx.json"))!;
+        JsonNode locks =
+            JsonNode.Parse(await File.ReadAllTextAsync($"{ChartFiles.Root}/{project}/packages.lock.json"))!;
+        string[] listed = [.. sbom["components"]!.AsArray().Select(each => (string)each!["purl"]!)];
+
+        Assert.Equal("CycloneDX", (string?)sbom["bomFormat"]);
+        Assert.All(
+            locks["dependencies"]!["net10.0"]!.AsObject().Where(each =>
+                each.Value!["resolved"] is not null && !each.Key.StartsWith("Microsoft.", StringComparison.Ordinal)),
+            each => Assert.Contains($"pkg:nuget/{each.Key}@{each.Value!["resolved"]}", listed));
+        if (name != "node")
+            return;
+        Assert.Contains(listed, each => each.Contains("/nghttp2@1.", StringComparison.Ordinal));
+        Assert.Equal(
+            [SupplyChainTests.NodeRuntime, SupplyChainTests.NodeRuntime],
+            listed.Where(each => each.Contains(".App.Runtime.", StringComparison.Ordinal))
+                .Select(each => each.Split('@')[1]));
+    }
+
     [Fact]
     public async Task The_operator_of_the_image_knows_its_definitions()
     {

@@ -41,6 +41,8 @@ internal static class CommandTable
         ("docker build", How.Test(
             "Kv.Operator.Tests/Charts/ImageTests.cs", "An_image_runs_its_program_as_nobody_and_says_how_it_is",
             "BuiltImages images")), // which are built by these very lines
+        ("release/", How.Not("it needs a registry, and compiles the node once more for each architecture")),
+        ("cosign verify", How.Not("there is no registry with signed images")),
         ("docker push", How.Not("there is no registry to push to")),
         ("kind load", How.Not("kind needs a Docker engine")),
         ("minikube image load", How.Not("minikube needs a Docker engine or a virtual machine")),

@@ -22,6 +22,8 @@ internal static class RealCluster
 
     private static string Folder => Environment.GetEnvironmentVariable("KV_CLUSTER_DIR")!;
 
+    public static string DiskOf(string node) => Path.Combine(Folder, "nodes", node);
+
     public static Task<string> RunAsync(params string[] arguments) => Tool.RunAsync(Command(arguments), Patience);
 
     /// <summary>Writes the events, pod statuses and logs of a namespace to the current test's output.</summary>

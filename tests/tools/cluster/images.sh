@@ -17,7 +17,7 @@ ensure_images() {
 export_images() {
     local version image
     version=$(sed -nE 's/^appVersion: "?([^"]+)"?$/\1/p' "$root/charts/kv-operator/Chart.yaml")
-    for image in "$node_image:$version" "$operator_image:$version"; do
+    for image in "$node_image:$version" "$node_image:$version-etcd" "$operator_image:$version"; do
         buildah --root "$KV_IMAGE_STORAGE/root" --runroot "$KV_IMAGE_STORAGE/run" \
             push --quiet --disable-compression "$image" "oci:$layout:$image"
     done

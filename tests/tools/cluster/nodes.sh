@@ -28,7 +28,7 @@ create_node() { # NAME [TAINT]
     echo "$1" >> "$dir/node-names" # appending is atomic, so nodes added at the same time get different line numbers
     select_node "$1"
     [ "$index" -lt 254 ] || fail "no address is left for $node; start a new cluster"
-    mkdir "$disk"/{lib,log,cni}
+    mkdir "$disk"/{lib,log,cni,manifests}
     echo "${2:-}" > "$disk/taint"
     copy_images "$disk/lib/containerd"
     issue "kubelet-$node" "/O=system:nodes/CN=system:node:$node" "IP:$address"

@@ -7,6 +7,7 @@ authentication: { x509: { clientCAFile: "@DIR@/pki/ca.crt" } }
 clusterDomain: cluster.local
 clusterDNS: ["@GATEWAY@"]
 resolvConf: ""
+staticPodPath: "@DIR@/nodes/@NODE@/manifests"
 volumePluginDir: /var/lib/kubelet/volume-plugins
 
 # The node shares its machine, and cannot pull an image again after deleting it.

@@ -1,0 +1,13 @@
+# The contents of a release. Sourced by build.sh and publish.sh.
+
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+version=$(sed -nE 's/.*<Version>([^<]+)<.*/\1/p' Directory.Build.props)
+images=("kv-node:$version" "kv-node:$version-etcd" "kv-operator:$version")
+architectures=(amd64 arm64)
+
+require() { # PROGRAM...
+    local program
+    for program in "$@"; do
+        command -v "$program" > /dev/null || { echo "$0: $program is not installed" >&2; exit 1; }
+    done
+}
