@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 minor=$(sed -nE 's/.*<TargetFramework>net([0-9.]+)<.*/\1/p' Directory.Build.props)
 packages=(microsoft.dotnet.ilcompiler microsoft.net.illink.tasks runtime.linux-{x64,arm64}.microsoft.dotnet.ilcompiler
-    microsoft.{netcore.app.runtime.nativeaot,aspnetcore.app.runtime}.linux-{x64,arm64})
+    microsoft.{netcore.app.runtime{,.nativeaot},aspnetcore.app.runtime}.linux-{x64,arm64})
 
 fetch() { curl --fail --silent --show-error --location --max-time 30 --retry 3 "$1"; }
 
