@@ -13,8 +13,8 @@ for image in "${images[@]}"; do
     [[ $image != *-etcd ]] || options+=(--target etcd)
     buildah manifest rm "$list" &> /dev/null || true # left by an earlier build
     for architecture in "${architectures[@]}"; do
-        # The OCI format has no field for the health check.
+        # The OCI format has no field for the health check. TARGETARCH is explicit so that it is in the cache key.
         buildah build --layers --format docker --platform "linux/$architecture" --manifest "$list" \
-            "${options[@]}" "$@" .
+            --build-arg TARGETARCH="$architecture" "${options[@]}" "$@" .
     done
 done
