@@ -5,3 +5,7 @@ metadata: { name: demo-restored }
 spec:
   replicas: 1
   bootstrap: { fromSnapshot: { name: demo-first } }
+  tls:
+    client: { requireClientCertificate: true }
+    peer: {}
+  networkPolicy: { enabled: true }

@@ -38,6 +38,9 @@ public sealed class EventRecorder : IAsyncDisposable
         _writing = Task.Run(WriteAsync);
     }
 
+    /// <summary>Raised on the publisher's thread, whether or not the event can be written.</summary>
+    public event Action<RecordedEvent>? Published;
+
     /// <param name="reason">One word in CamelCase, documented: people alert on it.</param>
     /// <param name="message">What happened to this object; cut at 1 kB.</param>
     /// <param name="action">What was done, one word; the reason if there is no better one.</param>
@@ -52,6 +55,7 @@ public sealed class EventRecorder : IAsyncDisposable
         {
             At = _time.GetUtcNow().UtcDateTime,
         };
+        Published?.Invoke(told);
         if (!_waiting.Writer.TryWrite(told))
             Log.EventLost(_logger, reason, entity.Name(), "the event queue is full");
     }
@@ -105,7 +109,7 @@ public sealed class EventRecorder : IAsyncDisposable
 }
 
 /// <summary>One thing that was told.</summary>
-internal sealed record RecordedEvent(
+public sealed record RecordedEvent(
     V1ObjectReference Regarding,
     string Reason,
     string Note,

@@ -14,4 +14,9 @@ public sealed class AuthSpec : ApiModel
     [Length(1, 253)]
     [Description("Name of a Secret with the keys username and password. The user must have the root role.")]
     public string SecretName { get; set; } = "";
+
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 253)]
+    [Description("Name of a Secret with a separate root user for snapshot Jobs. If unset, they use secretName.")]
+    public string? SnapshotSecretName { get; set; }
 }

@@ -76,7 +76,8 @@ public sealed class KvClusterSpec : ApiModel
 
     [Description(
         "The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they " +
-        "use their client certificates. This field does not enable authentication.")]
+        "use client certificates or generated passwords, which both need TLS. This field does not enable " +
+        "authentication.")]
     public AuthSpec? Auth { get; set; }
 
     [Description("CPU and memory requests and limits of each member.")]

@@ -38,8 +38,42 @@ public sealed class NetworkPolicySpec : ApiModel
     [Default]
     [Description(
         "If true, the operator creates a NetworkPolicy that lets only this cluster's members reach the peer port. " +
-        "The client and metrics ports stay open to all sources.")]
+        "The client and metrics ports stay open to all sources, unless you set clientsFrom and metricsFrom.")]
     public bool Enabled { get; set; }
+
+    [ItemsMaximum(32)]
+    [Description(
+        "Sources that can reach the client port, besides the members, the operator and snapshot Jobs. If unset, all " +
+        "sources can.")]
+    public IList<NetworkSource>? ClientsFrom { get; set; }
+
+    [ItemsMaximum(32)]
+    [Description("Sources that can reach the metrics port, besides the members. If unset, all sources can.")]
+    public IList<NetworkSource>? MetricsFrom { get; set; }
+
+    [ItemsMaximum(32)]
+    [Description("Sources that can reach the peer port, besides the members. Use it for a move from or to etcd.")]
+    public IList<NetworkSource>? PeersFrom { get; set; }
+}
+
+[ValidationRule(
+    "has(self.cidr) != (has(self.namespaceName) || has(self.podLabels))",
+    "a source in spec.networkPolicy needs either cidr, or one or both of namespaceName and podLabels")]
+public sealed class NetworkSource : ApiModel
+{
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 63)]
+    [Description("Namespace of the pods. If unset, it is the cluster's own namespace.")]
+    public string? NamespaceName { get; set; }
+
+    [ItemsMaximum(32)]
+    [Description("Labels that the pods must have. If unset, all pods in the namespace match.")]
+    public IDictionary<string, string>? PodLabels { get; set; }
+
+    [Pattern("^[0-9a-fA-F:.]+/[0-9]{1,3}$")]
+    [Length(1, 49)]
+    [Description("Address range such as 10.0.0.0/24, for sources on the host network or outside Kubernetes.")]
+    public string? Cidr { get; set; }
 }
 
 public sealed class DisruptionSpec : ApiModel

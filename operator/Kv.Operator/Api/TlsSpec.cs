@@ -53,6 +53,27 @@ public sealed class ClientTlsSpec : ApiModel
     [ItemPattern(Patterns.HostOrAddress, 253)]
     [Description("Extra DNS names and IP addresses to include in the server certificate.")]
     public IList<string>? ExtraNames { get; set; }
+
+    [ItemsMaximum(32)]
+    [ItemPattern(Patterns.ObjectName, 63)]
+    [Description(
+        "Users that get their own client certificate, in the Secret CLUSTER-user-USER-tls. The common name is the " +
+        "user's name. If issuer is Secret, you create these Secrets yourself.")]
+    public IList<string>? Users { get; set; }
+
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 63)]
+    [Description(
+        "User whose certificate the operator connects with. It gets a Secret like those in users. If unset, the " +
+        "operator uses the server certificate.")]
+    public string? OperatorUser { get; set; }
+
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 63)]
+    [Description(
+        "User whose certificate snapshot Jobs connect with. It gets a Secret like those in users. If unset, Jobs use " +
+        "CLUSTER-user-tls, or the server certificate if issuer is Secret.")]
+    public string? SnapshotUser { get; set; }
 }
 
 public sealed class PeerTlsSpec : ApiModel
@@ -70,6 +91,13 @@ public sealed class PeerTlsSpec : ApiModel
 
     [Description("The cert-manager issuer that signs the certificates. Required if issuer is CertManager.")]
     public IssuerReference? IssuerRef { get; set; }
+
+    [ItemsMaximum(32)]
+    [ItemPattern(Patterns.HostOrAddress, 253)]
+    [Description(
+        "DNS names and IP addresses of etcd members, for a move from or to etcd. The peer port accepts certificates " +
+        "for these hosts as well as the members' own. Changing the list restarts the members one at a time.")]
+    public IList<string>? AllowedHosts { get; set; }
 }
 
 public enum CertificateIssuer

@@ -67,7 +67,7 @@ public sealed class OperatorProcess(
             new InformerOptions { Namespaces = options.Namespaces });
         _ = new ClusterMetrics(metrics.Meter, clusters.List, snapshots.List);
         if (options.HasStatusPage)
-            AddStatusPage(runtime, clusters, snapshots, stop);
+            AddStatusPage(runtime, recorder, clusters, snapshots, stop);
 
         string namespaces = options.Namespaces.Count == 0 ? "all" : string.Join(',', options.Namespaces);
         Log.Started(logger, options.Defaults.DefaultVersion, namespaces);
@@ -101,7 +101,7 @@ public sealed class OperatorProcess(
             new GrpcMemberCalls(channels, TimeProvider.System),
             new ClusterTrust(client, TimeProvider.System) { Settling = options.TrustSettling },
             events,
-            options.Defaults,
+            options.Defaults with { OperatorNamespace = configuration.Namespace },
             TimeProvider.System)
         {
             Times = Times,
@@ -145,15 +145,18 @@ public sealed class OperatorProcess(
 
     private void AddStatusPage(
         OperatorRuntime runtime,
+        EventRecorder recorder,
         Informer<V1KvCluster> clusters,
         Informer<V1KvSnapshot> snapshots,
         CancellationToken stop)
     {
+        var events = new RecentEvents();
         var page = new StatusPage(
             () => new PageScene
             {
                 Clusters = clusters.List(),
                 Snapshots = snapshots.List(),
+                Events = events.List(),
                 Namespaces = options.Namespaces,
                 DefaultVersion = options.Defaults.DefaultVersion,
                 Leads = runtime.Working.IsCompleted,
@@ -162,6 +165,8 @@ public sealed class OperatorProcess(
             },
             TimeProvider.System,
             stop);
+        recorder.Published += events.Add;
+        recorder.Published += _ => page.OnChange();
         clusters.OnChange(_ => page.OnChange());
         snapshots.OnChange(_ => page.OnChange());
         runtime.AddPage("/", page.ShowAsync);

@@ -24,10 +24,17 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
         try
         {
             MemberReport report = await LookAsync(member, stop);
-            bool hasIdentity = member.Trust is not null || member.Login is not null;
-            return hasIdentity && report.Members is not null && report.Answer.LeaderId == report.Answer.Id
-                ? report with { Denial = await CheckRootAsync(member, stop) }
-                : report;
+            if (report.Members is null)
+                return report;
+
+            // During an adoption the leader may be an etcd, so every voter is asked whether authentication is on.
+            bool isLeader = report.Answer.LeaderId == report.Answer.Id;
+            bool? isAuthEnabled = await IsAuthEnabledAsync(member, stop);
+            return report with
+            {
+                IsAuthEnabled = isAuthEnabled,
+                Denial = isLeader && isAuthEnabled == true ? await CheckRootAsync(member, stop) : null,
+            };
         }
         catch (RpcException refused) when (IsLockedOut(refused))
         {
@@ -141,6 +148,20 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
     // A token that is unknown right after the login has not reached this member yet.
     private static bool IsLockedOut(RpcException refused) =>
         MemberLogin.IsDenied(refused) && refused.StatusCode != StatusCode.Unauthenticated;
+
+    private async Task<bool?> IsAuthEnabledAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        try
+        {
+            AuthStatusResponse status = await new Auth.AuthClient(channels.For(member))
+                .AuthStatusAsync(new AuthStatusRequest(), Within(LookLimit, token: null, stop));
+            return status.Enabled;
+        }
+        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        {
+            return MemberLogin.IsDenied(refused) ? true : null;
+        }
+    }
 
     // Any user may look at a cluster. A missing role should be reported before a repair depends on it.
     private async Task<string?> CheckRootAsync(MemberEndpoint member, CancellationToken stop)

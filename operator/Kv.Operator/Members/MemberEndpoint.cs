@@ -7,7 +7,7 @@ public sealed record MemberEndpoint(string Member, Uri Address, string Host)
     /// <summary>What to trust and to show; null without TLS.</summary>
     public MemberTrust? Trust { get; init; }
 
-    /// <summary>Null if the spec names no user.</summary>
+    /// <summary>Null if the operator uses no password.</summary>
     public MemberLogin? Login { get; init; }
 }
 

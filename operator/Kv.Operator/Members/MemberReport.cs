@@ -10,6 +10,9 @@ public sealed record MemberReport(MemberAnswer Answer, IReadOnlyList<MemberLine>
 {
     /// <summary>The error that shows that the operator lacks the root role. Only the leader is asked.</summary>
     public string? Denial { get; init; }
+
+    /// <summary>Null if it is not known.</summary>
+    public bool? IsAuthEnabled { get; init; }
 }
 
 /// <summary>One line of the member list as the API has it.</summary>

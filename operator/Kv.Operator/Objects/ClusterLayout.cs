@@ -38,6 +38,13 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string UserTlsSecret => $"{Name}-user-tls";
 
+    public string OperatorNamespace => defaults.OperatorNamespace;
+
+    /// <summary>The users that have their own client certificate.</summary>
+    public IEnumerable<string> Users => Spec.Tls?.Client is { } tls
+        ? new[] { tls.OperatorUser, tls.SnapshotUser }.OfType<string>().Union(tls.Users ?? [])
+        : [];
+
     public bool HasClientTls => Spec.Tls?.Client is not null;
 
     public bool HasPeerTls => Spec.Tls?.Peer is not null;
@@ -118,6 +125,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         : cluster.Status?.DefaultQuota ?? DefaultQuotaOf(VolumeBytes);
 
     public static long DefaultQuotaOf(long volumeBytes) => Math.Min(QuotaMax, volumeBytes / 4 * 3);
+
+    public string TlsSecretOf(string user) => $"{Name}-user-{user}-tls";
 
     public string HostOf(string member) => $"{member}.{PeerService}.{Namespace}.svc.{defaults.ClusterDomain}";
 

@@ -32,6 +32,7 @@ public static class MemberPod
         container.Args =
         [
             .. container.Args!,
+            .. PeerAdmission.Flags(layout, member),
             $"--initial-cluster={told}",
             $"--initial-cluster-state={(start == PodStart.FormCluster ? "new" : "existing")}",
 
@@ -39,6 +40,16 @@ public static class MemberPod
             // have been emptied.
             .. start is PodStart.Resume or PodStart.Survive ? [] : new[] { $"--data-marker={MarkerFile}" },
             .. start == PodStart.Survive ? new[] { "--force-new-cluster=true" } : [],
+        ];
+
+        // Added outside the template, because these do not justify restarting members.
+        container.Env =
+        [
+            .. container.Env!,
+            .. NodeVariables.ForEtcdctl(layout, member, ClientTlsFolder),
+
+            // A starting member then refuses connections instead of queueing them, so the operator need not time out.
+            new V1EnvVar { Name = "KV_LISTEN_WHEN_READY", Value = "true" },
         ];
         pod.Metadata.Annotations![Names.TemplateHash] = HashOf(layout);
         if (start == PodStart.JoinCluster)
@@ -54,9 +65,14 @@ public static class MemberPod
     {
         V1Pod pod = Template(layout, "member");
         pod.Metadata.OwnerReferences = null;
-        string text = Sorted(KubernetesJson.SerializeToNode(pod))!.ToJsonString();
+        string text = Sorted(KubernetesJson.SerializeToNode(pod))!.ToJsonString() +
+            string.Join(',', PeerAdmission.ExtraHosts(layout));
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 8));
     }
+
+    internal static bool HasFlag(V1Pod pod, string prefix) =>
+        pod.Spec.Containers?.FirstOrDefault(container => container.Name == Container)?.Args?
+            .Any(argument => argument.StartsWith(prefix, StringComparison.Ordinal)) == true;
 
     /// <summary>Labels and the like come in whatever order they were written in.</summary>
     private static JsonNode? Sorted(JsonNode? node) => node switch

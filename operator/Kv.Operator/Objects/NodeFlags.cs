@@ -7,6 +7,8 @@ namespace Kv.Operator.Objects;
 /// added by <see cref="MemberPod"/>.</summary>
 internal static class NodeFlags
 {
+    public const string RequireClientCertificate = "--client-cert-auth=true";
+
     public static IEnumerable<string> Of(
         ClusterLayout layout,
         string member,
@@ -79,7 +81,7 @@ internal static class NodeFlags
             yield return $"--key-file={clientFolder}/tls.key";
             if (layout.Spec.Tls!.Client!.RequireClientCertificate)
             {
-                yield return "--client-cert-auth=true";
+                yield return RequireClientCertificate;
                 yield return $"--trusted-ca-file={clientFolder}/ca.crt";
             }
         }

@@ -8,6 +8,7 @@ namespace Kv.Operator.Objects;
 internal static class NodeVariables
 {
     private const string ResourceAttributes = $"{EnvVariable.Prefix}RESOURCE_ATTRIBUTES";
+    private const string Etcdctl = "ETCDCTL_";
 
     public static IEnumerable<V1EnvVar> Of(ClusterLayout layout, string member)
     {
@@ -33,9 +34,28 @@ internal static class NodeVariables
         }
     }
 
+    /// <summary>Lets etcdctl run in the container without flags. It only uses files that the container already has.
+    /// etcdctl rejects a flag whose variable is set, so only the necessary variables are set.</summary>
+    public static IEnumerable<V1EnvVar> ForEtcdctl(ClusterLayout layout, string member, string tlsFolder)
+    {
+        if (layout.Spec.Tls?.Client is not { } tls)
+            yield break;
+        yield return new V1EnvVar { Name = $"{Etcdctl}CACERT", Value = $"{tlsFolder}/ca.crt" };
+        if (tls.RequireClientCertificate)
+        {
+            yield return new V1EnvVar { Name = $"{Etcdctl}CERT", Value = $"{tlsFolder}/tls.crt" };
+            yield return new V1EnvVar { Name = $"{Etcdctl}KEY", Value = $"{tlsFolder}/tls.key" };
+        }
+
+        // Another issuer's certificate may not be valid for etcdctl's default address, 127.0.0.1.
+        if (tls.Issuer != CertificateIssuer.Operator)
+            yield return new V1EnvVar { Name = $"{Etcdctl}ENDPOINTS", Value = layout.ClientUrlOf(member) };
+    }
+
     /// <summary>Whether it is for whatever runs from the node's image, and not for its server alone.</summary>
     public static bool IsForAll(V1EnvVar variable) =>
-        variable.ValueFrom is null && !variable.Name.StartsWith(EnvVariable.Prefix, StringComparison.Ordinal);
+        variable.ValueFrom is null && !variable.Name.StartsWith(EnvVariable.Prefix, StringComparison.Ordinal) &&
+        !variable.Name.StartsWith(Etcdctl, StringComparison.Ordinal);
 
     // By the names of OpenTelemetry's conventions for services and for Kubernetes. Of two of one name the node takes
     // the later, so that whatever is given goes before these.

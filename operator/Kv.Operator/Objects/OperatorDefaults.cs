@@ -15,4 +15,7 @@ public sealed record OperatorDefaults
     /// <summary>Address that members listen on, as it stands in a URL. All, as a port that is forwarded comes in at
     /// localhost; <c>$(POD_IP)</c> where pods share one network.</summary>
     public string MemberAddress { get; init; } = "0.0.0.0";
+
+    /// <summary>The namespace of the operator's pods, which the members' NetworkPolicies must admit.</summary>
+    public string OperatorNamespace { get; init; } = "kv-operator";
 }

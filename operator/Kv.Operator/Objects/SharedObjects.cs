@@ -69,7 +69,7 @@ public static class SharedObjects
         };
     }
 
-    /// <summary>Peers only among members; clients and scrapers wherever they are.</summary>
+    /// <summary>Restricts the peer port, and the other ports if the spec lists their sources.</summary>
     public static V1NetworkPolicy NetworkPolicy(ClusterLayout layout) => new()
     {
         Metadata = layout.OwnedMetadata(layout.Name),
@@ -77,29 +77,10 @@ public static class SharedObjects
         {
             PodSelector = new V1LabelSelector { MatchLabels = layout.Selector() },
             PolicyTypes = ["Ingress"],
-            Ingress =
-            [
-                new V1NetworkPolicyIngressRule
-                {
-                    From =
-                    [
-                        new V1NetworkPolicyPeer
-                        {
-                            PodSelector = new V1LabelSelector { MatchLabels = layout.Selector() },
-                        },
-                    ],
-                    Ports = [PolicyPort(ClusterLayout.PeerPort)],
-                },
-                new V1NetworkPolicyIngressRule
-                {
-                    Ports = [PolicyPort(ClusterLayout.ClientPort), PolicyPort(ClusterLayout.MetricsPort)],
-                },
-            ],
+            Ingress = IngressRules.Of(layout),
         },
     };
 
     private static V1ServicePort Port(string name, int port) =>
         new() { Name = name, Port = port, TargetPort = name, Protocol = "TCP" };
-
-    private static V1NetworkPolicyPort PolicyPort(int port) => new() { Port = port, Protocol = "TCP" };
 }

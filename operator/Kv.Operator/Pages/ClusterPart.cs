@@ -1,11 +1,15 @@
 using Kv.Kubernetes;
+using Kv.Kubernetes.Events;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Reconciling;
+using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Pages;
 
 /// <summary>One cluster: how it is, what is being done and why, its members, its snapshots, its conditions.</summary>
-internal sealed class ClusterPart(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot> snapshots)
+internal sealed class ClusterPart(
+    V1KvCluster cluster, IReadOnlyList<V1KvSnapshot> snapshots, IReadOnlyList<RecordedEvent> events)
 {
     private readonly KvClusterStatus _status = cluster.Status ?? new KvClusterStatus();
 
@@ -23,11 +27,46 @@ internal sealed class ClusterPart(V1KvCluster cluster, IReadOnlyList<V1KvSnapsho
             <article class="cluster {look}" aria-labelledby="{Id}">
             <header><h2 id="{Id}"><span class="space">{cluster.Namespace()}/</span>{cluster.Name()}</h2>
             <p class="badge {look}">{Signs.Of(state)}{ClusterStates.TextOf(state)}</p></header>
-            {Doing(state)}{Facts()}{Members()}{Foreign()}{new SnapshotTable(Id, Name, snapshots).Write()}{Conditions()}
+            {OpenWarning()}{Body(state)}
             </article>
 
             """);
     }
+
+    /// <summary>A cluster that needs no attention is collapsed to one line.</summary>
+    private Markup Body(ClusterState state)
+    {
+        V1KvSnapshot? newest = snapshots.MaxBy(snapshot => snapshot.CreationTimestamp());
+        bool isQuiet = state == ClusterState.Healthy && (newest is null || SnapshotReport.IsGood(newest));
+        Markup open = isQuiet ? Markup.Empty : Markup.Of($" open data-attention");
+        string version = _status.Version is { } known ? $", version {known}" : "";
+        return Markup.Of(
+            $"""
+            <details id="{Id}-body"{open}><summary id="{Id}-brief">{_status.ReadyReplicas ?? 0} of
+            {cluster.Spec.Replicas} voters ready{version}</summary>
+            {Doing(state)}{Facts()}{Members()}{Foreign()}{new SnapshotTable(Id, Name, snapshots).Write()}
+            {Events()}{Conditions()}</details>
+            """);
+    }
+
+    private Markup OpenWarning() =>
+        ClusterStates.ConditionOf(cluster, Exposure.ConditionType) is { Status: "True" } open
+            ? Markup.Of($"""<p class="exposed"><strong>This cluster is open.</strong> {open.Message}</p>""")
+            : Markup.Empty;
+
+    private Markup Events() => events.Count == 0
+        ? Markup.Empty
+        : Tables.Of(
+            $"{Id}-events",
+            $"Recent events of {Name}",
+            ["Reason", "Type", "Time", "Message"],
+            events.Select(each => new[]
+            {
+                Shown.Code(each.Reason),
+                Shown.Text(each.Type.ToString()),
+                Shown.Time(each.At),
+                Shown.Text(each.Note),
+            }));
 
     /// <summary>What the operator is doing, and why; or what it waits for.</summary>
     private Markup Doing(ClusterState state)
@@ -97,9 +136,7 @@ internal sealed class ClusterPart(V1KvCluster cluster, IReadOnlyList<V1KvSnapsho
         string service = $"{scheme}://{Names.ClientServiceOf(cluster.Name())}.{cluster.Namespace()}.svc:2379";
         var facts = new List<(string Name, Markup Value)>
         {
-            ("Ready", Markup.Of($"{_status.ReadyReplicas ?? 0} of {cluster.Spec.Replicas} voters")),
             ("Leader", Shown.Text(_status.Leader)),
-            ("Version", Shown.Text(_status.Version)),
             ("Endpoint", Shown.Code(service)),
             ("Cluster ID", Shown.Code(_status.ClusterId)),
         };

@@ -1,3 +1,4 @@
+using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Pages;
@@ -9,6 +10,9 @@ public sealed record PageScene
     public IReadOnlyList<V1KvCluster> Clusters { get; init; } = [];
 
     public IReadOnlyList<V1KvSnapshot> Snapshots { get; init; } = [];
+
+    /// <summary>Newest first.</summary>
+    public IReadOnlyList<RecordedEvent> Events { get; init; } = [];
 
     /// <summary>Namespaces that are looked at; empty for all.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Pages;
@@ -21,6 +22,7 @@ internal sealed class PageView
     {
         ILookup<(string?, string), V1KvSnapshot> snapshots =
             scene.Snapshots.ToLookup(snapshot => (snapshot.Namespace(), snapshot.Spec.Cluster));
+        ILookup<string?, RecordedEvent> events = scene.Events.ToLookup(each => each.Regarding.Uid);
         V1KvCluster[] clusters =
         [
             .. scene.Clusters.OrderBy(ClusterStates.Of)
@@ -35,7 +37,9 @@ internal sealed class PageView
                 $"{cluster.Namespace()}/{cluster.Name()}",
                 ClusterStates.TextOf(ClusterStates.Of(cluster)),
                 new ClusterPart(
-                    cluster, [.. snapshots[(cluster.Namespace(), cluster.Name())]]).Write())),
+                    cluster,
+                    [.. snapshots[(cluster.Namespace(), cluster.Name())]],
+                    [.. events[cluster.Uid()]]).Write())),
         ]);
     }
 

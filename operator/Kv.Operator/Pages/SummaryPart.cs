@@ -14,7 +14,10 @@ internal sealed class SummaryPart(PageScene scene, int shown)
         apiVersion: kvoperator.io/v1
         kind: KvCluster
         metadata: { name: demo }
-        spec: { replicas: 3, storage: { size: 1Gi } }
+        spec:
+          replicas: 3
+          storage: { size: 1Gi }
+          tls: { client: { requireClientCertificate: true }, peer: {} }
         EOF
         """;
 

@@ -17,14 +17,16 @@ internal static class Tables
             <table><caption>{caption}</caption>
             <thead><tr>{heads}</tr></thead>
             <tbody>
-            {rows.Select(Row)}</tbody></table></div>
+            {rows.Select(cells => Row(columns, cells))}</tbody></table></div>
 
             """);
     }
 
-    private static Markup Row(Markup[] cells)
+    // On a phone, each cell gets its own line, with its label in front.
+    private static Markup Row(IReadOnlyList<string> columns, Markup[] cells)
     {
-        IEnumerable<Markup> others = cells.Skip(1).Select(cell => Markup.Of($"<td>{cell}</td>"));
+        IEnumerable<Markup> others =
+            cells.Zip(columns, (cell, column) => Markup.Of($"""<td data-label="{column}">{cell}</td>""")).Skip(1);
         return Markup.Of($"""<tr><th scope="row">{cells[0]}</th>{others}</tr>""");
     }
 }

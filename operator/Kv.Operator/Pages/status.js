@@ -39,11 +39,14 @@
     };
   }
 
-  // What is open stays open.
+  // A section stays as the reader left it, but opens when it starts to need attention. It closes again afterwards,
+  // unless the reader is in it.
   function replace(old, fresh) {
-    for (const details of old.querySelectorAll('details[open]')) {
+    for (const details of old.querySelectorAll('details')) {
       const same = [...fresh.querySelectorAll('details')].find(each => each.id === details.id);
-      if (same) same.open = true;
+      if (!same) continue;
+      if (same.dataset.attention === details.dataset.attention) same.open = details.open;
+      else same.open ||= details.open && details.contains(document.activeElement);
     }
     old.replaceWith(fresh);
   }

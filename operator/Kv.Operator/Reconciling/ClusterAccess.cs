@@ -5,10 +5,11 @@ using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
+using Kv.Operator.Trust;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>The credentials that <c>spec.auth</c> names, and what to do if the cluster refuses the operator.</summary>
+/// <summary>The operator's user name and password, and what to do if the cluster refuses the operator.</summary>
 public sealed class ClusterAccess
 {
     private static readonly TimeSpan ReadAgainAfter = TimeSpan.FromMinutes(1);
@@ -16,13 +17,14 @@ public sealed class ClusterAccess
     private string? _secretName;
     private DateTimeOffset _readAt;
 
-    /// <summary>Null if the spec names no Secret, or the Secret is missing or incomplete.</summary>
+    /// <summary>Null if the operator uses no password, or the Secret is missing or incomplete.</summary>
     public MemberLogin? Login { get; private set; }
 
     public async Task RefreshAsync(
         IKubernetesClient client, ClusterLayout layout, DateTimeOffset now, CancellationToken stop)
     {
-        string? name = layout.Spec.Auth?.SecretName;
+        string? name =
+            GeneratedLogins.AreUsed(layout) ? GeneratedLogins.OperatorSecret(layout) : layout.Spec.Auth?.SecretName;
         if (name == _secretName && now - _readAt < ReadAgainAfter)
             return;
 
@@ -44,6 +46,13 @@ public sealed class ClusterAccess
 
     private string Advice(ClusterLayout layout, MemberTrust? trust)
     {
+        if (Login is { User: var generated } && GeneratedLogins.AreUsed(layout))
+        {
+            return $"Add the operator's user with the password in the Secret {_secretName}: " +
+                $"etcdctl user add '{generated}'; etcdctl user grant-role '{generated}' root. " +
+                $"For snapshots, do the same for the user in the Secret {GeneratedLogins.SnapshotSecret(layout)}.";
+        }
+
         if (Login is { User: var user })
         {
             return $"Check the password in the Secret {_secretName}, and give its user the root role: " +

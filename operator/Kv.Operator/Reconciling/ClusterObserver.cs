@@ -79,6 +79,7 @@ public sealed class ClusterObserver(
             Snapshot = snapshot,
             CertificatesEndAt = certificates.EndsAt,
             AuthorityRotation = certificates.Rotation,
+            IsAuthEnabled = denial is null ? reports.Min(report => report.IsAuthEnabled) : true,
             Denial = denial is null ? null : memory.Access.OnDenied(layout, certificates.Trust, denial),
         };
     }
@@ -141,6 +142,8 @@ public sealed class ClusterObserver(
                 Node = pod.Spec.NodeName ?? "",
                 Zone = await zones.OfAsync(pod, stop),
             };
+            if (PeerAdmission.IsRolledOut(layout) && PeerAdmission.IsMissingIn(layout, pod))
+                read = read with { Template = $"{read.Template}-any-peer" }; // makes the pod outdated
             V1PersistentVolumeClaim? claim =
                 volumes.Find(each => each.Name() == ClusterLayout.VolumeNameOf(pod.Name()));
             read = await UnboundVolumes.ExplainAsync(read, claim, client, stop);

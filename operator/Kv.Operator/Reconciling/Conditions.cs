@@ -63,7 +63,7 @@ public static class Conditions
     /// <summary>The reason, or phase, that stands for a rule of the plan.</summary>
     public static string ReasonOf(string rule) => Reasons.GetValueOrDefault(rule, AllAsWanted);
 
-    public static void Write(ClusterLayout layout, Scene scene, Step step, KvClusterStatus status)
+    public static void Write(ClusterLayout layout, Scene scene, Step step, Exposure exposure, KvClusterStatus status)
     {
         var writer = new Writer(layout.Cluster.Generation(), scene.Now, status.Conditions ?? []);
         var blocked = step.Action as ClusterAction.Blocked;
@@ -82,6 +82,7 @@ public static class Conditions
         Updated(writer, scene);
         Storage(writer, scene);
         Adoption(writer, scene);
+        writer.Set(Exposure.ConditionType, exposure.IsOpen, exposure.Reason, exposure.Message);
         status.Conditions = [.. writer.Written, .. OfSchedules(status)];
     }
 

@@ -24,6 +24,9 @@ public sealed record Observation(
     /// <summary>Why the cluster refuses the operator, and what to do; null if it does not.</summary>
     public string? Denial { get; init; }
 
+    /// <summary>Null if no member could say.</summary>
+    public bool? IsAuthEnabled { get; init; }
+
     public MemberEndpoint? EndpointOf(string member) => Endpoints.FirstOrDefault(each => each.Member == member);
 
     /// <summary>A member that has a quorum behind it, the leader if it can be: whom to ask for changes.</summary>

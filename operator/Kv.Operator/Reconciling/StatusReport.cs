@@ -44,7 +44,7 @@ public static class StatusReport
         status.Phase = PhaseOf(scene, step);
         status.Message = step.Message;
         status.Operation = OperationOf(step, status.Operation, seen.Found.Now);
-        Conditions.Write(layout, scene, step, status);
+        Conditions.Write(layout, scene, step, Exposure.Of(layout, seen), status);
         return status;
     }
 

@@ -55,7 +55,7 @@ public static class SnapshotJob
                     $"--cacert={TlsFolder}/ca.crt", $"--cert={TlsFolder}/tls.crt", $"--key={TlsFolder}/tls.key",
                 },
         ];
-        container.Env = [.. container.Env!, .. SnapshotLogin.Variables(layout.Spec.Auth)];
+        container.Env = [.. container.Env!, .. SnapshotLogin.Variables(layout)];
         if (tls is not null)
         {
             container.VolumeMounts!.Add(new V1VolumeMount { Name = TlsVolume, MountPath = TlsFolder, ReadOnly = true });
@@ -94,10 +94,11 @@ public static class SnapshotJob
     /// <summary>Why the Job has failed; null if it has not.</summary>
     public static V1JobCondition? FailureOf(V1Job job) => EndOf(job, "Failed");
 
-    /// <summary>What clients show and trust; null without TLS.</summary>
+    /// <summary>The Secret with the Job's client certificate; null without TLS.</summary>
     public static string? TlsSecretOf(ClusterLayout layout) => layout.Spec.Tls?.Client switch
     {
         null => null,
+        { SnapshotUser: { } user } => layout.TlsSecretOf(user),
         { Issuer: CertificateIssuer.Secret } => layout.ClientTlsSecret,
         _ => layout.UserTlsSecret,
     };
@@ -112,7 +113,7 @@ public static class SnapshotJob
     {
         var labels = new Dictionary<string, string>
         {
-            [Names.AppName] = "kv-snapshot",
+            [Names.AppName] = IngressRules.SnapshotAppName,
             [Names.ManagedBy] = Names.FieldManager,
             [SnapshotNames.JobLabel] = name,
         };

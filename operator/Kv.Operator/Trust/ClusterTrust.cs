@@ -88,9 +88,16 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         };
         ServiceAddresses addresses = await ServiceAddresses.ReadAsync(client, layout, stop);
         (V1Secret? member, V1Secret? user) = await ForClientsAsync(layout, addresses, authority, mayChange, stop);
-        DateTimeOffset? end = new[] { peer, member, user }.Select(EndOf).Min();
+        if (mayChange)
+        {
+            await IssueForUsersAsync(layout, authority, stop);
+            await GeneratedLogins.CreateAsync(client, layout, stop);
+        }
+
+        V1Secret? own = await ReadOperatorUserAsync(layout, isRequired: mayChange, stop);
+        DateTimeOffset? end = new[] { peer, member, user, own }.Select(EndOf).Min();
         return (
-            new ClusterCertificates(TrustOf(member), end) { Rotation = authority?.Describe() ?? "" },
+            new ClusterCertificates(TrustOf(own ?? member), end) { Rotation = authority?.Describe() ?? "" },
             authority is null or { IsSteady: true } && addresses.AreFinal);
     }
 
@@ -114,6 +121,30 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
             layout, layout.ClientTlsSecret, $"{layout.Name} member",
             [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? [], .. addresses.All], issuer, mayChange, stop);
         return (member, user);
+    }
+
+    private async Task IssueForUsersAsync(ClusterLayout layout, AuthorityState? authority, CancellationToken stop)
+    {
+        foreach (string user in layout.Users)
+        {
+            if (layout.Spec.Tls!.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } issuer })
+                await _certManager.AskAsync(layout, layout.TlsSecretOf(user), user, [], issuer, stop);
+            else if (layout.Spec.Tls.Client is { Issuer: CertificateIssuer.Operator })
+                await LeafAsync(layout, layout.TlsSecretOf(user), user, [], authority, mayChange: true, stop);
+        }
+    }
+
+    /// <param name="isRequired">If false, a missing Secret is not an error, so that the operator can keep observing
+    /// a running cluster with the server certificate.</param>
+    private async Task<V1Secret?> ReadOperatorUserAsync(ClusterLayout layout, bool isRequired, CancellationToken stop)
+    {
+        if (layout.Spec.Tls?.Client is not { OperatorUser: { } user } tls)
+            return null;
+        string name = layout.TlsSecretOf(user);
+        if (isRequired && tls.Issuer == CertificateIssuer.CertManager)
+            return await ManagedAsync(layout, name, stop);
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+        return isRequired ? RequireKeys(secret, name) : secret;
     }
 
     /// <exception cref="ObstacleException">Nobody could connect with what the Secret has.</exception>
@@ -221,7 +252,7 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
                 ? [layout.PeerTlsSecret]
                 : Array.Empty<string>(),
             .. layout.Spec.Tls?.Client is { Issuer: CertificateIssuer.Operator }
-                ? [layout.ClientTlsSecret, layout.UserTlsSecret]
+                ? [layout.ClientTlsSecret, layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf)]
                 : Array.Empty<string>(),
         ];
         foreach (string name in names)

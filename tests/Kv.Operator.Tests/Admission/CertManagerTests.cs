@@ -14,7 +14,7 @@ namespace Kv.Operator.Tests.Admission;
 [Collection(PatientCollection.Name)]
 public sealed class CertManagerTests(ScenarioSite site)
 {
-    private const string Definition =
+    internal const string Definition =
         """
         apiVersion: apiextensions.k8s.io/v1
         kind: CustomResourceDefinition
@@ -49,6 +49,7 @@ public sealed class CertManagerTests(ScenarioSite site)
                     IssuerRef = new IssuerReference { Name = "ours", Kind = IssuerKind.ClusterIssuer },
                     ExtraNames = ["db.example.org", "10.1.2.3"],
                     RequireClientCertificate = true,
+                    OperatorUser = "op",
                 },
                 Peer = new PeerTlsSpec
                 {
@@ -69,11 +70,12 @@ public sealed class CertManagerTests(ScenarioSite site)
 
         using var stop = new CancellationTokenSource();
         var authority = IssuedCertificate.MakeAuthority("test", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
-        Task issuing = IssueAsync(authority, stop.Token);
+        Task issuing = IssueAsync(site, authority, stop.Token);
         await cluster.UntilAsync("be ready", found => ScenarioCluster.IsTrue(found, "Ready"));
         await stop.CancelAsync();
         await issuing;
 
+        Assert.Equal("op", (await GetAsync($"{cluster.Name}-user-op-tls")).Spec.CommonName);
         V1Certificate asked = await GetAsync($"{cluster.Name}-client-tls");
         Assert.Equal(("ours", IssuerKind.ClusterIssuer), (asked.Spec.IssuerRef.Name, asked.Spec.IssuerRef.Kind));
         Assert.Contains("db.example.org", asked.Spec.DnsNames!);
@@ -93,7 +95,7 @@ public sealed class CertManagerTests(ScenarioSite site)
         cluster.Status.Message?.Contains(text, StringComparison.Ordinal) == true;
 
     /// <summary>Plays cert-manager: a Secret for every Certificate that has none.</summary>
-    private async Task IssueAsync(IssuedCertificate authority, CancellationToken stop)
+    internal static async Task IssueAsync(ScenarioSite site, IssuedCertificate authority, CancellationToken stop)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         try
@@ -114,7 +116,7 @@ public sealed class CertManagerTests(ScenarioSite site)
         }
     }
 
-    private V1Secret SecretOf(V1Certificate asked, IssuedCertificate authority)
+    private static V1Secret SecretOf(V1Certificate asked, IssuedCertificate authority)
     {
         IssuedCertificate leaf = authority.Issue(
             asked.Spec.CommonName!,
@@ -124,7 +126,7 @@ public sealed class CertManagerTests(ScenarioSite site)
             RandomNumberGenerator.GetBytes(16));
         return new V1Secret
         {
-            Metadata = new V1ObjectMeta { Name = asked.Spec.SecretName, NamespaceProperty = site.Space },
+            Metadata = new V1ObjectMeta { Name = asked.Spec.SecretName, NamespaceProperty = asked.Namespace() },
             Type = "kubernetes.io/tls",
             Data = new Dictionary<string, byte[]>
             {

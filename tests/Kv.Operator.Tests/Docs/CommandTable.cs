@@ -20,7 +20,6 @@ internal static class CommandTable
         ("kubectl wait --for=condition=Ready kvc/store", How.Run),
         ("kubectl wait", How.Followed),
         ("kubectl scale", How.Run),
-        ("kubectl get secret secure-user-tls", How.Followed),
         ("kubectl get certificates", How.Not("cert-manager is not there; CertManagerTests defines its Certificate")),
         ("kubectl get", How.Run),
         ("kubectl delete kvc --all", How.Followed),
@@ -68,7 +67,7 @@ internal static class CommandTable
         ("export", How.Followed),
         ("unset", How.Followed),
         ("address", How.Followed),
-        ("certs", How.Followed),
+        ("source docs/examples/use-secret.sh", How.Followed),
     ];
 
     /// <summary>What is only named, in the middle of a sentence: nobody is told to run just this.</summary>

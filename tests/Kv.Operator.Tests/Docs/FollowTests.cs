@@ -141,10 +141,14 @@ public sealed class FollowTests : IAsyncLifetime
         string output = await FollowAsync([.. Of(SecurityPage)]);
 
         Assert.Contains("Authentication Enabled", output, StringComparison.Ordinal);
-        await FollowAsync(
+        string asApp = await FollowAsync(
         [
             .. DocCommand.Split("",
             [
+                "source docs/examples/use-secret.sh secure-user-app-tls",
+                "export ETCDCTL_ENDPOINTS=https://secure.default.svc:2379",
+                "etcdctl put /app/key value",
+                "! etcdctl get hello 2>&1",
                 "sed s/demo/secure/ docs/examples/snapshot.yaml | kubectl apply -f -",
                 "kubectl wait --for=condition=Ready kvsnapshot/secure-first --timeout=2m",
                 "kubectl scale kvc/secure --replicas=4",
@@ -152,6 +156,7 @@ public sealed class FollowTests : IAsyncLifetime
                 "kubectl wait --for=condition=Ready kvc/secure --timeout=2m",
             ]),
         ]);
+        Assert.Contains("permission denied", asApp, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -74,6 +74,7 @@ public sealed class QuickStartTests : IDisposable
         var variables = new Dictionary<string, string>
         {
             ["KV_FOLDER"] = _folder.Path,
+            ["TMPDIR"] = _folder.Path,
             ["KV_PROGRAM"] = program,
             ["KUBECACHEDIR"] = _folder["cache"],
             ["ETCDCTL_API"] = "3",

@@ -11,6 +11,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
     private const int Width = 1180;
     private const int Height = 760;
     private const int Narrow = 360;
+    private const int Tablet = 650; // tables keep their columns, and scroll
 
     /// <summary>Texts whose contrast is less than WCAG 2.1 asks for at level AA (1.4.3): 4.5 to 1, or 3 to 1 where
     /// letters are large.</summary>
@@ -62,13 +63,20 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
             Assert.Contains(says, read, StringComparison.Ordinal);
             await tab.EvaluateAsync("document.querySelectorAll('details').forEach(each => each.open = true)");
             Assert.Empty((await tab.EvaluateAsync(FaintTexts))!.AsArray());
-            await tab.EvaluateAsync("document.querySelectorAll('details').forEach(each => each.open = false)");
+            await tab.EvaluateAsync("document.querySelectorAll('details').forEach(each => each.open = " +
+                "'attention' in each.dataset)");
             byte[] picture = await KeepAsync(tab, $"{name}-{(isDark ? "dark" : "light")}");
             (int width, int height, int lines) = Picture.Read(picture);
             Assert.Equal((Width, Height), (width, height));
             Assert.True(lines > 50, $"{lines} lines of the picture differ.");
 
             await tab.ResizeAsync(Narrow, Height);
+            await tab.EvaluateAsync("document.querySelectorAll('details').forEach(each => each.open = true)");
+            Assert.Empty((await tab.EvaluateAsync(
+                """
+                [...document.querySelectorAll('.scroll')].filter(each => each.scrollWidth > each.clientWidth)
+                  .map(each => each.id)
+                """))!.AsArray());
             int needed = (int)(await tab.EvaluateAsync("document.documentElement.scrollWidth"))!;
             Assert.True(needed <= Narrow, $"{name} is {needed} wide.");
             await KeepAsync(tab, $"{name}-{(isDark ? "dark" : "light")}-narrow");
@@ -92,7 +100,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
             """
             document.querySelector('[data-part="data/other"]').marked = true;
             document.querySelector('[data-part="data/demo"] summary').focus();
-            document.querySelector('[data-part="data/demo"] details').open = true;
+            document.getElementById('c-data.demo-more').open = true;
             """);
 
         site.Show(before with
@@ -106,15 +114,15 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
             ({
               row: document.querySelector('[data-part="data/demo"] tbody tr:nth-child(3)').innerText,
               marked: document.querySelector('[data-part="data/other"]').marked,
-              open: document.querySelector('[data-part="data/demo"] details').open,
+              open: [...document.querySelectorAll('details[open]')].map(each => each.id).join(' '),
               focused: document.activeElement.id,
               news: document.getElementById('news').textContent,
             })
             """))!;
         Assert.Contains("Alarm NoSpace", (string)seen["row"]!, StringComparison.Ordinal);
         Assert.True((bool?)seen["marked"]);
-        Assert.True((bool?)seen["open"]);
-        Assert.Equal("c-data.demo-sum", (string?)seen["focused"]);
+        Assert.Equal("c-data.demo-body c-data.demo-more", (string?)seen["open"]);
+        Assert.Equal("c-data.demo-brief", (string?)seen["focused"]);
         Assert.Contains("data/demo: Degraded", (string)seen["news"]!, StringComparison.Ordinal);
 
         site.Show(new PageScene());
@@ -129,11 +137,12 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
     {
         PageScene before = new() { Clusters = [PageScenes.Healthy("demo"), PageScenes.Healthy("other")] };
         await using PageSite site = await PageSite.StartAsync(before);
-        await using BrowserTab tab = await browser.OpenAsync(Narrow, Height, isDark: false);
+        await using BrowserTab tab = await browser.OpenAsync(Tablet, Height, isDark: false);
         await tab.GoAsync(site.Address);
         await tab.UntilAsync("document.getElementById('live').textContent === 'Live'");
         await tab.EvaluateAsync(
             """
+            document.querySelectorAll('details').forEach(each => each.open = true);
             document.getElementById('c-data.other-members').scrollLeft = 40;
             document.getElementById('c-data.demo-members').scrollLeft = 30;
             document.getElementById('c-data.other-sum').focus();
@@ -187,7 +196,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
         await using BrowserTab tab = await browser.OpenAsync(Width, Height, isDark: false);
         await tab.GoAsync(site.Address);
         var reached = new List<string>();
-        for (int stop = 0; stop < 3; stop++)
+        for (int stop = 0; stop < 4; stop++)
         {
             await tab.PressAsync("Tab");
             JsonNode at = (await tab.EvaluateAsync(
@@ -201,7 +210,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
             Assert.Equal(("solid", "3px"), ((string)at["line"]!, (string)at["width"]!));
         }
 
-        Assert.Equal(["c-data.demo-members", "c-data.demo-snapshots", "c-data.demo-sum"], reached);
+        Assert.Equal(["c-data.demo-brief", "c-data.demo-members", "c-data.demo-snapshots", "c-data.demo-sum"], reached);
     }
 
     private static async Task<byte[]> KeepAsync(BrowserTab tab, string name)

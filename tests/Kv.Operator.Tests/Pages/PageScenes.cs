@@ -1,3 +1,4 @@
+using Kv.Kubernetes.Events;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Pages;
@@ -27,6 +28,8 @@ internal static class PageScenes
             ["fresh"] = (Of(Fresh("demo")), "Not reconciled yet"),
             ["deleting"] = (Of(Deleting(Healthy("demo"))), "In progress"),
             ["hostile"] = (Of(Hostile(Healthy("demo"))), "onerror"),
+            ["open"] = (Of(Open(Healthy("demo"))), "This cluster is open."),
+            ["events"] = (Of(Degraded(Healthy("demo"))) with { Events = [Event("demo", 2)] }, "Restarting pod demo-2."),
             ["many"] = (Many(), "No quorum"),
         };
 
@@ -119,6 +122,18 @@ internal static class PageScenes
         Message = "Four attempts failed: no space left on device.",
         CompletedAt = Now.AddDays(-1),
     });
+
+    public static RecordedEvent Event(string cluster, int member) =>
+        new(new() { Uid = cluster }, "RestartPod", $"Restarting pod {cluster}-{member}.", EventType.Normal, "")
+        {
+            At = Now.AddMinutes(-1),
+        };
+
+    private static V1KvCluster Open(V1KvCluster cluster)
+    {
+        Set(cluster, "Open", "True", "ClientPortOpen", "Anyone who can reach the client port can read all data.");
+        return cluster;
+    }
 
     private static V1KvCluster Upgrading(V1KvCluster cluster)
     {

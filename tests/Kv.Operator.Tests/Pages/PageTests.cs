@@ -14,6 +14,20 @@ public sealed partial class PageTests
 
     /// <summary>Each is looked at in a browser, and a picture is made of it.</summary>
     [Fact]
+    public void A_busy_cluster_keeps_its_last_ten_events_and_displaces_no_others()
+    {
+        var events = new RecentEvents();
+        events.Add(PageScenes.Event("quiet", 0));
+        for (int member = 0; member < 5000; member++)
+            events.Add(PageScenes.Event("busy", member));
+
+        Assert.Equal(
+            Enumerable.Range(1, 10).Select(age => PageScenes.Event("busy", 5000 - age).Note),
+            events.List().SkipLast(1).Select(each => each.Note));
+        Assert.Equal("quiet", events.List()[^1].Regarding.Uid);
+    }
+
+    [Fact]
     public void Every_state_has_a_scene_of_its_own()
     {
         IEnumerable<ClusterState> shown = PageScenes.All.Values.Select(each => each.Scene.Clusters)

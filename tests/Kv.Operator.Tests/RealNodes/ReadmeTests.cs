@@ -14,6 +14,7 @@ public sealed class ReadmeTests : IAsyncLifetime
 {
     private const string Prelude = """
         trap 'jobs -p | xargs -r kill' EXIT
+        export TMPDIR=$HOME
         fetch() { curl --silent --show-error --fail --retry 60 --retry-delay 1 --retry-connrefused "$@"; }
         """;
 
@@ -30,16 +31,27 @@ public sealed class ReadmeTests : IAsyncLifetime
 
         Assert.Contains("hello\nworld\n", await ForwardAsync(
             "service/store 2379",
-            "fetch localhost:2379/health",
-            "etcdctl --endpoints=localhost:2379 put hello world",
-            "etcdctl --endpoints=localhost:2379 get hello"), Ordinal);
+            Documented("source docs/examples/use-secret.sh store-user"),
+            "fetch --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY https://localhost:2379/health",
+            Documented("etcdctl --endpoints=https://localhost:2379 put"),
+            Documented("etcdctl --endpoints=https://localhost:2379 get")), Ordinal);
+        await MustRequireCertificateAsync();
+        await MustConfineOperatorAsync();
         Assert.Contains(
             "etcd_server_has_leader 1", await ForwardAsync("pod/", "fetch localhost:2381/metrics"), Ordinal);
-        Assert.Contains("kvcluster=\"store\"", await ForwardAsync(
-            "--namespace kv-operator", "fetch localhost:8080/ localhost:8080/metrics"), Ordinal);
+        string pages = await ForwardAsync("--namespace kv-operator", "fetch localhost:8080/ localhost:8080/metrics");
+        Assert.Contains("kvcluster=\"store\"", pages, Ordinal);
+        Assert.Contains("Recent events of default/store", pages, Ordinal);
         Assert.Contains("\"level\":\"info\"", await RunAsync("kubectl logs store-0"), Ordinal);
         Assert.Contains("store", await RunAsync("kubectl logs deploy/kv-operator -n kv-operator"), Ordinal);
-        await RunAsync("kubectl exec store-0 -- /app/kv-node probe http://store.default.svc:2379/health");
+        await RunAsync("kubectl exec store-0 -- /app/kv-node probe http://store-1.store-peers:2381/health");
+
+        // The operator's pod must get through a policy that lists no clients.
+        await RunAsync(
+            "helm upgrade store charts/kv-cluster --reuse-values --set-json 'spec.networkPolicy.clientsFrom=[]'",
+            "kubectl delete pod store-2 --wait=false",
+            "kubectl wait --for=condition=Ready=false kvc/store --timeout=2m",
+            Documented("kubectl wait --for=condition=Ready kvc/store "));
 
         await RunAsync(
             Documented("kubectl delete kvc --all"),
@@ -66,6 +78,31 @@ public sealed class ReadmeTests : IAsyncLifetime
         _folder.Dispose();
     }
 
+    private async Task MustRequireCertificateAsync()
+    {
+        string output = await RunAsync(
+            Documented("source docs/examples/use-secret.sh store-user"),
+            "address=$(kubectl get pod store-0 -o 'jsonpath={.status.podIP}')",
+            "curl -s --cacert $ETCDCTL_CACERT --resolve store:2379:$address https://store:2379/health || echo REJECTED",
+            "kubectl get kvc store -o 'jsonpath={.status.conditions[?(@.type==\"Open\")].reason}'",
+            "kubectl logs store-0");
+
+        Assert.StartsWith("REJECTED\nCredentialsRequired", output, Ordinal);
+        Assert.Contains("provide a certificate", output, Ordinal);
+    }
+
+    private async Task MustConfineOperatorAsync()
+    {
+        const string AsOperator = "kubectl --as system:serviceaccount:kv-operator:kv-operator";
+        string output = await RunAsync(
+            $"{AsOperator} get secret store-ca",
+            $"! {AsOperator} -n kube-system get secret any 2>&1",
+            $"! {AsOperator} -n kube-system run any --image=any --dry-run=server 2>&1");
+
+        Assert.Contains("cannot get resource \"secrets\"", output, Ordinal);
+        Assert.Contains("cannot create resource \"pods\"", output, Ordinal);
+    }
+
     /// <summary>Also removes what <see cref="Scenarios.ScenarioSite"/> applies: Helm refuses to take it over.</summary>
     private async Task RemoveInstallationAsync()
     {
@@ -75,13 +112,14 @@ public sealed class ReadmeTests : IAsyncLifetime
         await RunAsync(
             "kubectl delete --ignore-not-found -n kv-operator {clusterrole,clusterrolebinding,sa}/kv-operator",
             "kubectl delete --ignore-not-found -f crds",
-            "kubectl delete pods,pvc,secrets,pdb --all",
+            "kubectl delete pods,pvc,secrets,pdb,networkpolicies --all",
             "kubectl delete services --field-selector 'metadata.name!=kubernetes'");
     }
 
     private static string Documented(string start)
     {
-        DocCommand? found = DocCommand.All.FirstOrDefault(command => command.Text.StartsWith(start, Ordinal));
+        DocCommand? found = DocCommand.All.OrderBy(command => command.Document != "README.md")
+            .FirstOrDefault(command => command.Text.StartsWith(start, Ordinal));
         Assert.True(found is not null, $"No document has a command that starts with '{start}'.");
         return found.Text.Replace("REGISTRY", "localhost", Ordinal).Replace("pod/demo-", "pod/store-", Ordinal);
     }

@@ -52,8 +52,7 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
         await using EtcdPods etcds = await EtcdPods.StartAsync(site, count: 3, trust);
         string name = site.NextName("heir");
         (string own, string source) = ($"{name}-certificates", $"{name}-source");
-        string[] hosts = [$"{name}.{site.Space}.svc", $"*.{Names.PeerServiceOf(name)}.{site.Space}.svc"];
-        await trust.KeepAsync(own, [.. hosts, .. hosts.Select(host => $"{host}.cluster.local")]);
+        await trust.KeepForMembersAsync(own, name);
         await EtcdTrust.WriteAsync(site, source, other.Client);
         await using ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(site, name, spec =>
         {
@@ -86,6 +85,7 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
         await EtcdTrust.WriteAsync(site, source, trust.Client);
 
         await ChangeHandsAsync(cluster, etcds, seed);
+        await PeerPort.MustRejectClientsAsync(cluster);
     }
 
     /// <summary>Waits until it is told that the certificates do not fit; nothing has been done by then.</summary>

@@ -27,7 +27,21 @@ internal sealed class EtcdTrust
     public Task KeepAsync(string secretName, IReadOnlyList<string> hosts) =>
         WriteAsync(_site, secretName, Issue(secretName, hosts));
 
-    /// <summary>The same by any authority.</summary>
+    /// <summary>Writes a Secret with a certificate for the members of a cluster.</summary>
+    public Task KeepForMembersAsync(string secretName, string cluster)
+    {
+        string[] hosts = [$"{cluster}.{_site.Space}.svc", $"*.{cluster}-peers.{_site.Space}.svc"];
+        return KeepAsync(secretName, [.. hosts, .. hosts.Select(host => $"{host}.cluster.local")]);
+    }
+
+    public static async Task<MemberTrust> ReadAsync(ScenarioSite site, string secretName)
+    {
+        V1Secret? secret = await site.Client.GetAsync<V1Secret>(secretName, site.Space);
+        string Text(string key) => Encoding.UTF8.GetString(secret!.Data![key]);
+        return new MemberTrust(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
+    }
+
+    /// <summary>Writes a Secret with a certificate from any authority.</summary>
     public static async Task WriteAsync(ScenarioSite site, string secretName, MemberTrust trust)
     {
         V1Secret? there = await site.Client.GetAsync<V1Secret>(secretName, site.Space);

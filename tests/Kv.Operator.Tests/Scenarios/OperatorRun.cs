@@ -28,13 +28,14 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
     }
 
     /// <summary>Starts it unless it runs.</summary>
-    public void Start()
+    /// <param name="program">Another build of the operator.</param>
+    public void Start(string? program = null)
     {
         if (_process is not null)
             return;
         IPAddress address = IPAddress.Loopback;
         var start = new ProcessStartInfo(
-            Program,
+            program ?? Program,
             [
                 "--kubeconfig", kubeconfig, "--namespaces", space, "--leader-elect", "false", "--log-format", "text",
                 "--health-address", $"{address}:{StoreNode.FreePort(address)}",

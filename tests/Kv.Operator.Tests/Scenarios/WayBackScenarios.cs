@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Tests.Charts;
 using Kv.Testing;
@@ -14,6 +15,7 @@ public sealed class WayBackScenarios(ScenarioSite site, ITestOutputHelper output
     private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(30);
 
     private readonly string _service = site.NextName("etcd");
+    private readonly EtcdTrust _authority = new(site);
 
     [Theory]
     [Seeds(1)]
@@ -22,7 +24,16 @@ public sealed class WayBackScenarios(ScenarioSite site, ITestOutputHelper output
         Assert.SkipWhen(ScenarioSite.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
         RealEtcd.MustBeThere();
         site.Operator.Start();
-        await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "ex", spec => spec.Replicas = 3);
+        string name = site.NextName("ex");
+        await _authority.KeepForMembersAsync(name, name);
+        var peers = new PeerTlsSpec
+        {
+            Issuer = CertificateIssuer.Secret,
+            SecretName = name,
+            AllowedHosts = [.. Enumerable.Range(0, 3).Select(number => HostOf($"{_service}-{number}"))],
+        };
+        await using ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(
+            site, name, spec => spec.Tls = new TlsSpec { Peer = peers });
         await cluster.UntilReadyAsync();
         try
         {
@@ -65,7 +76,8 @@ public sealed class WayBackScenarios(ScenarioSite site, ITestOutputHelper output
 
     private async Task<MemberEndpoint> JoinAsync(IReadOnlyList<MemberEndpoint> ours, string name)
     {
-        string peerUrl = $"http://{name}.{_service}.{site.Space}.svc.cluster.local:2380";
+        string peerUrl = $"https://{HostOf(name)}:2380";
+        await _authority.KeepAsync(name, [HostOf(name)]);
         string added = await EtcdctlAsync(ours, "member", "add", name, "--learner", $"--peer-urls={peerUrl}");
         string members = added.Split("ETCD_INITIAL_CLUSTER=\"")[1].Split('"')[0];
         await site.Kubectl.RunWithAsync(Manifest(name, peerUrl, members), "apply", "-n", site.Space, "-f", "-");
@@ -76,6 +88,8 @@ public sealed class WayBackScenarios(ScenarioSite site, ITestOutputHelper output
         await EtcdctlAsync([etcd], "endpoint", "health");
         return etcd;
     }
+
+    private string HostOf(string name) => $"{name}.{_service}.{site.Space}.svc.cluster.local";
 
     private static async Task<string> IdOfAsync(IEnumerable<MemberEndpoint> members, string name) =>
         (await EtcdctlAsync(members, "member", "list")).Split('\n')
@@ -117,18 +131,21 @@ public sealed class WayBackScenarios(ScenarioSite site, ITestOutputHelper output
           hostname: {{name}}
           subdomain: {{_service}}
           terminationGracePeriodSeconds: 2
-          volumes: [{ name: data, emptyDir: {} }]
+          volumes: [{ name: data, emptyDir: {} }, { name: tls, secret: { secretName: {{name}} } }]
           containers:
             - name: etcd
               image: {{RealEtcd.Image}}
               env: [{ name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }]
-              volumeMounts: [{ name: data, mountPath: /var/lib/etcd }]
+              volumeMounts: [{ name: data, mountPath: /var/lib/etcd }, { name: tls, mountPath: /etc/etcd-tls }]
               args:
                 - --name={{name}}
                 - --data-dir=/var/lib/etcd/data
                 - --listen-client-urls=http://$(POD_IP):2379
                 - --advertise-client-urls=http://$(POD_IP):2379
-                - --listen-peer-urls=http://$(POD_IP):2380
+                - --listen-peer-urls=https://$(POD_IP):2380
+                - --peer-cert-file=/etc/etcd-tls/tls.crt
+                - --peer-key-file=/etc/etcd-tls/tls.key
+                - --peer-trusted-ca-file=/etc/etcd-tls/ca.crt
                 - --initial-advertise-peer-urls={{peerUrl}}
                 - --initial-cluster={{members}}
                 - --initial-cluster-state=existing

@@ -81,7 +81,10 @@ public sealed class TrustTests : IDisposable
 
         Assert.Equal(first, again);
         Assert.Equal(
-            ["demo-ca", "demo-client-tls", "demo-peer-tls", "demo-user-tls"],
+            [
+                "demo-ca", "demo-client-tls", "demo-operator-login", "demo-peer-tls", "demo-snapshot-login",
+                "demo-user-tls",
+            ],
             _api.All<V1Secret>().Select(secret => secret.Name()));
         using var leaf = X509Certificate2.CreateFromPem(first!.Certificate, first.Key);
         Assert.All(
@@ -91,6 +94,26 @@ public sealed class TrustTests : IDisposable
         Assert.True(IsTrusted(first.Authorities, first.Certificate));
         V1Secret mounted = _api.All<V1Secret>().Single(secret => secret.Name() == "demo-client-tls");
         Assert.Equal(["ca.crt", "tls.crt", "tls.key"], mounted.Data!.Keys.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_missing_Secret_of_the_operator_user_is_reported_and_the_cluster_can_still_be_observed()
+    {
+        TestCertificate server = new TestAuthority().Issue("server", new());
+        TestCertificate own = new TestAuthority().Issue("op", new());
+        _api.Add(SecretOf("mine", server.ChainPem, server.KeyPem));
+        ClusterLayout layout = Layout(new TlsSpec
+        {
+            Client = new ClientTlsSpec { Issuer = CertificateIssuer.Secret, SecretName = "mine", OperatorUser = "op" },
+        });
+
+        var missing = await Assert.ThrowsAsync<ObstacleException>(() => PrepareAsync(layout));
+        ClusterCertificates meanwhile = await _trust.PrepareAsync(layout, mayChange: false, CancellationToken.None);
+        _api.Add(SecretOf("demo-user-op-tls", own.ChainPem, own.KeyPem));
+
+        Assert.Equal("The Secret demo-user-op-tls does not exist.", missing.Message);
+        Assert.Equal(server.ChainPem, meanwhile.Trust!.Certificate);
+        Assert.Equal(own.ChainPem, (await PrepareAsync(layout))!.Certificate);
     }
 
     [Fact]
@@ -135,13 +158,15 @@ public sealed class TrustTests : IDisposable
         Assert.Equal(before, await PrepareAsync(layout)); // and asked once is done once
     }
 
-    [Fact]
-    public async Task An_authority_is_not_used_before_every_Secret_has_made_it_known()
+    [Theory]
+    [InlineData("demo-peer-tls")]
+    [InlineData("demo-user-app-tls")]
+    public async Task An_authority_is_not_used_before_every_Secret_has_made_it_known(string stuck)
     {
-        ClusterLayout layout = Layout(new TlsSpec { Client = new ClientTlsSpec(), Peer = new PeerTlsSpec() });
+        ClusterLayout layout = Layout(new TlsSpec { Client = new() { Users = ["app"] }, Peer = new PeerTlsSpec() });
         await PrepareAsync(layout);
         layout.Cluster.SetAnnotation(Names.RotateAuthority, "2026-01");
-        _fate.Forbid = call => call is { IsWrite: true, After: V1Secret secret } && secret.Name() == "demo-peer-tls";
+        _fate.Forbid = call => call is { IsWrite: true, After: V1Secret secret } && secret.Name() == stuck;
         for (int minute = 0; minute < 20; minute++)
         {
             await Assert.ThrowsAsync<KubernetesException>(() => PrepareAsync(layout));

@@ -11,7 +11,7 @@ pod_network=10.88
 service_network=10.96
 gateway=$node_network.254 # the bridge; the API server and DNS listen here
 
-for part in requirements lifetime cgroups credentials images control-plane volumes nodes node-boot report; do
+for part in requirements lifetime cgroups credentials images control-plane volumes policies nodes node-boot report; do
     source "$tools/cluster/$part.sh"
 done
 

@@ -44,6 +44,7 @@ start_cluster() { # NODE-COUNT
         start_node "node-$number"
     done
     for number in $(seq "$1"); do wait_for_node "node-$number"; done
+    start_enforcer
     wait_for "the controllers" kubectl get serviceaccount default
 }
 

@@ -1,0 +1,16 @@
+# Recommended values for a new cluster, such as the store of a control plane. TLS cannot be added later.
+spec:
+  replicas: 3
+  storage:
+    size: 10Gi
+  tls:
+    client:
+      # Clients connect with the certificate in the Secret NAME-user-tls.
+      requireClientCertificate: true
+      # If you enable etcd authentication, give these two users the root role.
+      operatorUser: kv-operator
+      snapshotUser: kv-snapshot
+    peer: {}
+  # Closes the peer port to other pods. To restrict the client port too, add clientsFrom.
+  networkPolicy:
+    enabled: true

@@ -1,0 +1,102 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Reconciling;
+using Kv.Operator.Tests.Scenarios;
+using static System.StringComparison;
+
+namespace Kv.Operator.Tests.Trust;
+
+public sealed class ExposureTests
+{
+    private const string Mutual = "\"client\":{\"requireClientCertificate\":true}";
+
+    [Theory]
+    [InlineData("""{ "replicas":3 }""", true, "ClientPortOpen")]
+    [InlineData("""{ "tls":{ "client":{}, "peer":{} } }""", true, "ClientPortOpen")]
+    [InlineData("""{ "networkPolicy":{ "enabled":true } }""", true, "ClientPortOpen")]
+    [InlineData("""{ "networkPolicy":{ "clientsFrom":[] } }""", true, "ClientPortOpen")]
+    [InlineData("""{ "networkPolicy":{ "enabled":true, "clientsFrom":[] } }""", false, "NetworkPolicyOnly")]
+    [InlineData($$"""{ "tls":{ {{Mutual}} } }""", true, "PeerPortOpen")]
+    [InlineData($$"""{ "tls":{ {{Mutual}} }, "networkPolicy":{ "enabled":true } }""", false, "NetworkPolicyOnly")]
+    [InlineData($$"""{ "tls":{ {{Mutual}}, "peer":{} } }""", false, "CredentialsRequired")]
+    public async Task The_status_one_event_and_the_chart_notes_warn_about_an_open_cluster(
+        string spec, bool isOpen, string reason)
+    {
+        using var harness = new Harness();
+        using var helm = new Helm();
+        harness.Change(cluster => cluster.Spec = KubernetesYaml.Deserialize<KvClusterSpec>(spec));
+
+        await harness.SettleAsync();
+        harness.RestartOperator();
+        await harness.RunAsync(minutes: 1);
+        string notes = await helm.RunAsync(
+            "install", "demo", ChartFiles.Cluster, "--dry-run=client", "--set-json", $"spec={spec}");
+
+        Assert.Equal((isOpen.ToString(), reason), (OpenOf(harness).Status, OpenOf(harness).Reason));
+        Assert.Equal(isOpen ? 1 : 0, harness.Events.Count(line => line.Split(' ')[1] == "Open"));
+        Assert.Equal(isOpen, notes.Contains("WARNING", Ordinal));
+        Assert.True(IsDocumented(reason));
+    }
+
+    [Fact]
+    public async Task A_cluster_is_open_until_its_last_member_requires_certificates()
+    {
+        using var harness = new Harness(tls: new TlsSpec { Client = new(), Peer = new() });
+        await harness.SettleAsync();
+        string[] before = PodsOf(harness);
+
+        harness.Change(cluster => cluster.Spec.Tls!.Client!.RequireClientCertificate = true);
+        await harness.StepUntilAsync(() => OpenOf(harness).Status == "False");
+
+        Assert.Empty(PodsOf(harness).Intersect(before));
+    }
+
+    [Fact]
+    public async Task Allowing_another_peer_reaches_all_running_members()
+    {
+        using var harness = new Harness(tls: new TlsSpec { Peer = new() });
+        await harness.SettleAsync();
+
+        harness.Change(cluster => cluster.Spec.Tls!.Peer!.AllowedHosts = ["10.0.0.7"]);
+        await harness.SettleAsync();
+
+        Assert.All(harness.Api.All<V1Pod>(), pod => Assert.Contains(
+            $"--peer-cert-allowed-hostname={pod.Name()}.demo-peers.default.svc.cluster.local,10.0.0.7",
+            pod.Spec.Containers![0].Args!));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task An_operator_upgrade_does_not_restart_a_cluster_that_would_lose_its_quorum(int replicas)
+    {
+        using var harness = new Harness(
+            replicas, new TlsSpec { Client = new() { RequireClientCertificate = true }, Peer = new() });
+        await harness.SettleAsync();
+        string[] before = PodsOf(harness);
+        harness.Api.Change<V1Pod>("demo-0", OperatorUpgradeScenarios.MakeEarlier);
+
+        await harness.RunAsync(minutes: 5);
+
+        Assert.Equal(before, PodsOf(harness));
+        Assert.Equal("PeerPortShared", OpenOf(harness).Reason);
+        Assert.EndsWith("acceptable: demo-0.", OpenOf(harness).Message, Ordinal);
+
+        harness.Change(cluster => cluster.Spec.Replicas = 3);
+        await harness.StepUntilAsync(() => !PodsOf(harness).Contains(before[0]));
+        Assert.Equal(3, harness.Cluster!.Status.Members!.Count(member => member.Phase == "Ready"));
+        await harness.SettleAsync();
+        Assert.Equal("CredentialsRequired", OpenOf(harness).Reason);
+    }
+
+    internal static bool IsDocumented(string reason) =>
+        File.ReadAllText(Path.Combine(ChartFiles.Root, "docs", "security.md")).Contains($"| `{reason}` |", Ordinal);
+
+    private static V1Condition OpenOf(Harness harness) =>
+        harness.Cluster!.Status.Conditions!.Single(each => each.Type == "Open");
+
+    private static string[] PodsOf(Harness harness) => [.. harness.Api.All<V1Pod>().Select(pod => pod.Uid())];
+}
