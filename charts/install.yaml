@@ -98,13 +98,19 @@ spec:
             type: object
             properties:
               auth:
-                description: The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they use their client certificates. This field does not enable authentication.
+                description: The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they use client certificates or generated passwords, which both need TLS. This field does not enable authentication.
                 type: object
                 required:
                 - secretName
                 properties:
                   secretName:
                     description: Name of a Secret with the keys username and password. The user must have the root role.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  snapshotSecretName:
+                    description: Name of a Secret with a separate root user for snapshot Jobs. If unset, they use secretName.
                     type: string
                     minLength: 1
                     maxLength: 253
@@ -373,10 +379,94 @@ spec:
                 description: Settings of the NetworkPolicy that restricts connections to the members.
                 type: object
                 properties:
+                  clientsFrom:
+                    description: Sources that can reach the client port, besides the members, the operator and snapshot Jobs. If unset, all sources can.
+                    type: array
+                    maxItems: 32
+                    items:
+                      type: object
+                      properties:
+                        cidr:
+                          description: Address range such as 10.0.0.0/24, for sources on the host network or outside Kubernetes.
+                          type: string
+                          minLength: 1
+                          maxLength: 49
+                          pattern: "^[0-9a-fA-F:.]+/[0-9]{1,3}$"
+                        namespaceName:
+                          description: "Namespace of the pods. If unset, it is the cluster's own namespace."
+                          type: string
+                          minLength: 1
+                          maxLength: 63
+                          pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                        podLabels:
+                          description: Labels that the pods must have. If unset, all pods in the namespace match.
+                          type: object
+                          maxProperties: 32
+                          additionalProperties:
+                            type: string
+                      x-kubernetes-validations:
+                      - message: a source in spec.networkPolicy needs either cidr, or one or both of namespaceName and podLabels
+                        rule: "has(self.cidr) != (has(self.namespaceName) || has(self.podLabels))"
                   enabled:
-                    description: "If true, the operator creates a NetworkPolicy that lets only this cluster's members reach the peer port. The client and metrics ports stay open to all sources."
+                    description: "If true, the operator creates a NetworkPolicy that lets only this cluster's members reach the peer port. The client and metrics ports stay open to all sources, unless you set clientsFrom and metricsFrom."
                     type: boolean
                     default: false
+                  metricsFrom:
+                    description: Sources that can reach the metrics port, besides the members. If unset, all sources can.
+                    type: array
+                    maxItems: 32
+                    items:
+                      type: object
+                      properties:
+                        cidr:
+                          description: Address range such as 10.0.0.0/24, for sources on the host network or outside Kubernetes.
+                          type: string
+                          minLength: 1
+                          maxLength: 49
+                          pattern: "^[0-9a-fA-F:.]+/[0-9]{1,3}$"
+                        namespaceName:
+                          description: "Namespace of the pods. If unset, it is the cluster's own namespace."
+                          type: string
+                          minLength: 1
+                          maxLength: 63
+                          pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                        podLabels:
+                          description: Labels that the pods must have. If unset, all pods in the namespace match.
+                          type: object
+                          maxProperties: 32
+                          additionalProperties:
+                            type: string
+                      x-kubernetes-validations:
+                      - message: a source in spec.networkPolicy needs either cidr, or one or both of namespaceName and podLabels
+                        rule: "has(self.cidr) != (has(self.namespaceName) || has(self.podLabels))"
+                  peersFrom:
+                    description: Sources that can reach the peer port, besides the members. Use it for a move from or to etcd.
+                    type: array
+                    maxItems: 32
+                    items:
+                      type: object
+                      properties:
+                        cidr:
+                          description: Address range such as 10.0.0.0/24, for sources on the host network or outside Kubernetes.
+                          type: string
+                          minLength: 1
+                          maxLength: 49
+                          pattern: "^[0-9a-fA-F:.]+/[0-9]{1,3}$"
+                        namespaceName:
+                          description: "Namespace of the pods. If unset, it is the cluster's own namespace."
+                          type: string
+                          minLength: 1
+                          maxLength: 63
+                          pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                        podLabels:
+                          description: Labels that the pods must have. If unset, all pods in the namespace match.
+                          type: object
+                          maxProperties: 32
+                          additionalProperties:
+                            type: string
+                      x-kubernetes-validations:
+                      - message: a source in spec.networkPolicy needs either cidr, or one or both of namespaceName and podLabels
+                        rule: "has(self.cidr) != (has(self.namespaceName) || has(self.podLabels))"
               options:
                 description: Tuning options for kv-node. Changing an option restarts the members one at a time.
                 type: object
@@ -795,6 +885,12 @@ spec:
                             minLength: 1
                             maxLength: 253
                             pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                      operatorUser:
+                        description: User whose certificate the operator connects with. It gets a Secret like those in users. If unset, the operator uses the server certificate.
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                        pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                       requireClientCertificate:
                         description: If true, clients must present a certificate signed by the same CA as the server certificate.
                         type: boolean
@@ -805,10 +901,32 @@ spec:
                         minLength: 1
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                      snapshotUser:
+                        description: User whose certificate snapshot Jobs connect with. It gets a Secret like those in users. If unset, Jobs use CLUSTER-user-tls, or the server certificate if issuer is Secret.
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                        pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                      users:
+                        description: "Users that get their own client certificate, in the Secret CLUSTER-user-USER-tls. The common name is the user's name. If issuer is Secret, you create these Secrets yourself."
+                        type: array
+                        maxItems: 32
+                        items:
+                          type: string
+                          maxLength: 63
+                          pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   peer:
                     description: "Enables mutual TLS between members. Set it to {} to use certificates issued by the operator."
                     type: object
                     properties:
+                      allowedHosts:
+                        description: "DNS names and IP addresses of etcd members, for a move from or to etcd. The peer port accepts certificates for these hosts as well as the members' own. Changing the list restarts the members one at a time."
+                        type: array
+                        maxItems: 32
+                        items:
+                          type: string
+                          maxLength: 253
+                          pattern: "^((\\*\\.)?[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?(\\.[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?)*|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$"
                       issuer:
                         description: "Source of the certificates: the operator's own CA (Operator), a Secret that you provide (Secret), or cert-manager (CertManager)."
                         type: string
@@ -1812,6 +1930,8 @@ spec:
       labels:
         app.kubernetes.io/name: "kv-operator"
         app.kubernetes.io/instance: "kv-operator"
+        # The NetworkPolicies of clusters admit pods with this label.
+        kvoperator.io/operator: "true"
       annotations:
         kubectl.kubernetes.io/default-container: kv-operator
     spec:

@@ -130,6 +130,7 @@ spec:
   - ports:
     - port: 2379
       protocol: TCP
+  - ports:
     - port: 2381
       protocol: TCP
   podSelector:
@@ -222,6 +223,7 @@ spec:
     - "--peer-key-file=/etc/kv/peer-tls/tls.key"
     - "--peer-client-cert-auth=true"
     - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=big-0.big-peers.stores.svc.cluster.local"
     - "--initial-cluster=big-0=https://big-0.big-peers.stores.svc.cluster.local:2380"
     - "--initial-cluster-state=new"
     - "--data-marker=/tmp/has-data"
@@ -249,6 +251,14 @@ spec:
           key: headers
     - name: OTEL_RESOURCE_ATTRIBUTES
       value: "service.name=big,service.namespace=stores,service.instance.id=big-0,k8s.namespace.name=stores,k8s.pod.name=big-0,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME),deployment.environment.name=production"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "registry.example/kv-node:3.7.1"
     imagePullPolicy: Always
     livenessProbe:
@@ -412,6 +422,7 @@ spec:
     - "--peer-key-file=/etc/kv/peer-tls/tls.key"
     - "--peer-client-cert-auth=true"
     - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=big-1.big-peers.stores.svc.cluster.local"
     - "--initial-cluster=big-0=https://big-0.big-peers.stores.svc.cluster.local:2380,big-1=https://big-1.big-peers.stores.svc.cluster.local:2380"
     - "--initial-cluster-state=existing"
     - "--data-marker=/tmp/has-data"
@@ -439,6 +450,14 @@ spec:
           key: headers
     - name: OTEL_RESOURCE_ATTRIBUTES
       value: "service.name=big,service.namespace=stores,service.instance.id=big-1,k8s.namespace.name=stores,k8s.pod.name=big-1,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME),deployment.environment.name=production"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "registry.example/kv-node:3.7.1"
     imagePullPolicy: Always
     livenessProbe:
@@ -602,6 +621,7 @@ spec:
     - "--peer-key-file=/etc/kv/peer-tls/tls.key"
     - "--peer-client-cert-auth=true"
     - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=big-1.big-peers.stores.svc.cluster.local"
     - "--initial-cluster=big-1=https://big-1.big-peers.stores.svc.cluster.local:2380"
     - "--initial-cluster-state=existing"
     env:
@@ -628,6 +648,14 @@ spec:
           key: headers
     - name: OTEL_RESOURCE_ATTRIBUTES
       value: "service.name=big,service.namespace=stores,service.instance.id=big-1,k8s.namespace.name=stores,k8s.pod.name=big-1,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME),deployment.environment.name=production"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "registry.example/kv-node:3.7.1"
     imagePullPolicy: Always
     livenessProbe:

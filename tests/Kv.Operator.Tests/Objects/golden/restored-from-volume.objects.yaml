@@ -171,6 +171,8 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
@@ -230,6 +232,8 @@ spec:
     env:
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     name: restore
@@ -332,6 +336,8 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
@@ -385,6 +391,8 @@ spec:
     env:
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     name: keep-data
@@ -480,6 +488,8 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
@@ -604,6 +614,8 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:

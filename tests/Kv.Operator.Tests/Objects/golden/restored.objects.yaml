@@ -183,6 +183,8 @@ spec:
       value: "service.name=copy,service.namespace=default,service.instance.id=copy-0,k8s.namespace.name=default,k8s.pod.name=copy-0,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME)"
     - name: OTEL_EXPORTER_OTLP_ENDPOINT
       value: "http://collector.observability:4317"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
@@ -249,6 +251,8 @@ spec:
     env:
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     - name: AWS_ACCESS_KEY_ID
       valueFrom:
         secretKeyRef:
@@ -381,6 +385,8 @@ spec:
       value: "service.name=copy,service.namespace=default,service.instance.id=copy-1,k8s.namespace.name=default,k8s.pod.name=copy-1,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME)"
     - name: OTEL_EXPORTER_OTLP_ENDPOINT
       value: "http://collector.observability:4317"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
@@ -437,6 +443,8 @@ spec:
     env:
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     name: keep-data
@@ -547,6 +555,8 @@ spec:
       value: "service.name=copy,service.namespace=default,service.instance.id=copy-1,k8s.namespace.name=default,k8s.pod.name=copy-1,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME)"
     - name: OTEL_EXPORTER_OTLP_ENDPOINT
       value: "http://collector.observability:4317"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
@@ -686,6 +696,8 @@ spec:
       value: "service.name=copy,service.namespace=default,service.instance.id=copy-1,k8s.namespace.name=default,k8s.pod.name=copy-1,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME)"
     - name: OTEL_EXPORTER_OTLP_ENDPOINT
       value: "http://collector.observability:4317"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:

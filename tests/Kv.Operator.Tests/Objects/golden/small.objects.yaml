@@ -171,6 +171,8 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
@@ -296,6 +298,8 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
@@ -420,6 +424,8 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
