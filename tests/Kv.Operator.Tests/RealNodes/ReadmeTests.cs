@@ -46,21 +46,20 @@ public sealed class ReadmeTests : IAsyncLifetime
         Assert.Contains("store", await RunAsync("kubectl logs deploy/kv-operator -n kv-operator"), Ordinal);
         await RunAsync("kubectl exec store-0 -- /app/kv-node probe http://store-1.store-peers:2381/health");
 
-        // The operator's pod must get through a policy that lists no clients.
+        // The operator's pod must reach a new member through a policy that lists no clients.
         await RunAsync(
             "helm upgrade store charts/kv-cluster --reuse-values --set-json 'spec.networkPolicy.clientsFrom=[]'",
-            "kubectl delete pod store-2 --wait=false",
-            "kubectl wait --for=condition=Ready=false kvc/store --timeout=2m",
-            Documented("kubectl wait --for=condition=Ready kvc/store "));
+            "kubectl scale kvc/store --replicas=4",
+            "kubectl wait '--for=jsonpath={.status.readyReplicas}=4' kvc/store --timeout=3m");
 
         await RunAsync(
             Documented("kubectl delete kvc --all"),
             Documented("helm uninstall kv-operator"),
             Documented("kubectl delete crd"),
-            "kubectl wait --for=delete pod/store-{0,1,2} --timeout=2m");
+            "kubectl wait --for=delete pod/store-{0,1,2,3} --timeout=2m");
         Assert.Empty(await RunAsync("kubectl get crds,deployments --all-namespaces -o name"));
         Assert.Equal(
-            "data-store-0 data-store-1 data-store-2",
+            "data-store-0 data-store-1 data-store-2 data-store-3",
             await RunAsync("kubectl get pvc -o 'jsonpath={.items[*].metadata.name}'"));
     }
 

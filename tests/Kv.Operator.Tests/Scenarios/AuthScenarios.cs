@@ -17,7 +17,6 @@ public sealed class AuthScenarios(ScenarioSite site) : IClassFixture<ScenarioSit
     private static readonly ByteString Key = ByteString.CopyFromUtf8("kept");
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.Real)]
     public async Task With_a_password_the_operator_scales_takes_a_snapshot_and_recovers_from_a_survivor()
     {
         site.Operator.Start();

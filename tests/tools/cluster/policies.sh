@@ -10,7 +10,7 @@ enforce_policies() {
         state=$rules$(cat "$dir"/nodes/*/power.pid) || continue # a node that has booted has no rules
         [ "$state" = "$applied" ] || { load_rules "$rules" && applied=$state; } || continue
         # Listing pods is costly, so wait until there is a policy.
-        [[ $rules == *DROP* ]] || read -r < <(api GET "$policies?watch=true&timeoutSeconds=20") || true
+        [[ $rules == *DROP* ]] || read -r < <(api GET "$policies?watch=true&timeoutSeconds=20" 2> /dev/null) || true
     done
 }
 
