@@ -31,7 +31,7 @@ imagePullSecrets: []
 replicaCount: 1
 
 # -- Namespaces in which the operator manages clusters. Empty means all namespaces. If set, the operator gets a Role in
-# each listed namespace instead of access to all namespaces.
+# each listed namespace instead of access to all namespaces. Setting it is recommended.
 watchNamespaces: []
 
 crds:

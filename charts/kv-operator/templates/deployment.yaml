@@ -19,6 +19,8 @@ spec:
     metadata:
       labels:
         {{- include "kv-operator.selectorLabels" . | nindent 8 }}
+        # The NetworkPolicies of clusters admit pods with this label.
+        kvoperator.io/operator: "true"
         {{- with merge (dict) .Values.podLabels .Values.commonLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -256,8 +256,13 @@ public sealed class ClusterReconciler(
             events.Publish(written, isWarning: false, EventReasons.RotateAuthority, text);
         }
 
+        if (OpenMessageOf(status) is { } open && OpenMessageOf(layout.Cluster.Status) is null)
+            events.Publish(written, isWarning: true, EventReasons.Open, open);
         return new ClusterLayout(written, defaults);
     }
+
+    private static string? OpenMessageOf(KvClusterStatus? status) =>
+        status?.Conditions?.FirstOrDefault(each => each is { Type: "Open", Status: "True" })?.Message;
 
     private void Tell(V1KvCluster cluster, ClusterMemory memory, Step step)
     {

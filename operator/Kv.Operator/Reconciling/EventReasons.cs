@@ -7,6 +7,7 @@ namespace Kv.Operator.Reconciling;
 /// type.</summary>
 public static class EventReasons
 {
+    public const string Open = "Open";
     public const string RotateAuthority = "RotateAuthority";
 
     public static string Of(ClusterAction action) => action switch
