@@ -59,8 +59,10 @@ public sealed class OperatorProcess(
         await using var recorder = new EventRecorder(client, $"{Names.Group}/{Name}", Environment.MachineName, logger);
         var runtime = new OperatorRuntime(client, SettingsOf(options, configuration), metrics, loggers);
         var events = new RecordedEvents(recorder, logger);
-        AddController(runtime, client, channels, events, logger);
-        AddSnapshots(runtime, client, events);
+        var deletions = new DeletionWatch(client, events, options.Defaults, TimeProvider.System);
+        AddController(runtime, client, channels, events, deletions, logger);
+        AddSnapshots(runtime, client, events, deletions);
+        await using var cleanup = new DeletionController(runtime, deletions, options.Namespaces, logger);
         Informer<V1KvCluster> clusters = runtime.GetInformer<V1KvCluster>(
             new InformerOptions { Namespaces = options.Namespaces });
         Informer<V1KvSnapshot> snapshots = runtime.GetInformer<V1KvSnapshot>(
@@ -92,6 +94,7 @@ public sealed class OperatorProcess(
         KubernetesClient client,
         MemberChannels channels,
         RecordedEvents events,
+        DeletionWatch deletions,
         ILogger logger)
     {
         var cached = new CachedObjects(runtime, options.Namespaces, new LiveObjects(client), TimeProvider.System);
@@ -105,12 +108,14 @@ public sealed class OperatorProcess(
             TimeProvider.System)
         {
             Times = Times,
+            Deletions = deletions,
         };
         var controller = new KvClusterController(reconciler, logger);
         var how = new ControllerOptions
         {
             Name = "kvcluster",
             Workers = options.Workers,
+            AutoAttachFinalizers = false,
             ReconcileMax = TimeSpan.FromMinutes(6), // a large store takes its time to be shortened
             Informer = cached.Clusters,
         };
@@ -122,11 +127,12 @@ public sealed class OperatorProcess(
             .Watches<V1PodDisruptionBudget>(cached.PresentParts, CachedObjects.ClusterOf));
     }
 
-    private void AddSnapshots(OperatorRuntime runtime, KubernetesClient client, RecordedEvents events)
+    private void AddSnapshots(
+        OperatorRuntime runtime, KubernetesClient client, RecordedEvents events, DeletionWatch deletions)
     {
         var followed = new InformerOptions { Namespaces = options.Namespaces };
         var snapshots = new KvSnapshotController(
-            new SnapshotReconciler(client, events, options.Defaults, TimeProvider.System));
+            new SnapshotReconciler(client, events, options.Defaults, TimeProvider.System) { Deletions = deletions });
         var how = new ControllerOptions
         {
             Name = "kvsnapshot",

@@ -9,8 +9,9 @@ public static class S3Access
     private const string AccessKeyId = "accessKeyId";
     private const string SecretAccessKey = "secretAccessKey";
 
-    /// <summary>The keys that the Secret must have.</summary>
-    public static IReadOnlyList<string> SecretKeys { get; } = [AccessKeyId, SecretAccessKey];
+    /// <summary>The keys that the Secret must have. With workload identity, it holds only the CA.</summary>
+    public static IReadOnlyList<string> RequiredKeys(V1Secret? secret) =>
+        secret?.Data is { Count: 1 } data && data.ContainsKey("ca.crt") ? [] : [AccessKeyId, SecretAccessKey];
 
     public static IEnumerable<string> Flags(string? endpoint, string? region)
     {
@@ -27,16 +28,16 @@ public static class S3Access
             yield break;
         yield return FromSecret("AWS_ACCESS_KEY_ID", secret, AccessKeyId);
         yield return FromSecret("AWS_SECRET_ACCESS_KEY", secret, SecretAccessKey);
-        yield return FromSecret("AWS_SESSION_TOKEN", secret, "sessionToken", isOptional: true);
-        yield return FromSecret("S3_CA_PEM", secret, "ca.crt", isOptional: true);
+        yield return FromSecret("AWS_SESSION_TOKEN", secret, "sessionToken");
+        yield return FromSecret("S3_CA_PEM", secret, "ca.crt");
     }
 
-    private static V1EnvVar FromSecret(string variable, string secret, string key, bool? isOptional = null) => new()
+    private static V1EnvVar FromSecret(string variable, string secret, string key) => new()
     {
         Name = variable,
         ValueFrom = new V1EnvVarSource
         {
-            SecretKeyRef = new V1SecretKeySelector { Name = secret, Key = key, Optional = isOptional },
+            SecretKeyRef = new V1SecretKeySelector { Name = secret, Key = key, Optional = true },
         },
     };
 }

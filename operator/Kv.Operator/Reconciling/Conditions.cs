@@ -58,6 +58,7 @@ public static class Conditions
         ["volumes that grow"] = "GrowingVolumes",
         ["remains"] = "Removing",
         ["needless recovery"] = AllAsWanted,
+        ["unready pods"] = "Joining",
     };
 
     /// <summary>The reason, or phase, that stands for a rule of the plan.</summary>

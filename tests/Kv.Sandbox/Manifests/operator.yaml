@@ -27,6 +27,8 @@ rules:
 - { apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, watch, create, patch, delete] }
 - { apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, create, patch, delete] }
 - { apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [get, list] }
+- { apiGroups: [""], resources: [namespaces], verbs: [get] }
+- { apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get] }
 - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
