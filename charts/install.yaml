@@ -190,7 +190,7 @@ spec:
                                 maxLength: 63
                                 pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                               credentialsSecret:
-                                description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
+                                description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -601,7 +601,7 @@ spec:
                             maxLength: 63
                             pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                           credentialsSecret:
-                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
+                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -742,14 +742,16 @@ spec:
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
                   storageClassName:
-                    description: StorageClass of the volumes. If unset, the default StorageClass is used. Cannot be changed after the cluster has formed.
+                    description: StorageClass of the volumes. If unset, the default StorageClass is used. Cannot be changed after the first member has formed or joined the cluster.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                 x-kubernetes-validations:
                 - message: spec.storage.size needs a unit, as in 10Gi
-                  rule: "self.size == oldSelf.size || !self.size.matches('^[0-9]{1,7}([.][0-9]+)?$')"
+                  rule: "self.size == oldSelf.size || !self.size.matches('[0-9]$')"
+                - message: spec.storage.quota needs a unit, as in 2Gi
+                  rule: "!has(self.quota) || (has(oldSelf.quota) && self.quota == oldSelf.quota) || !self.quota.matches('[0-9]$')"
                 - message: spec.storage.quota cannot be larger than spec.storage.size
                   rule: "!has(self.quota) || quantity(self.quota).compareTo(quantity(self.size)) <= 0"
               tls:
@@ -893,7 +895,7 @@ spec:
                             maxLength: 63
                             pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                           credentialsSecret:
-                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
+                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -1294,7 +1296,11 @@ spec:
         - message: metadata.name must be a DNS label that starts with a letter, because Service and host names are derived from it
           rule: "self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')"
         - message: "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass"
-          rule: "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(oldSelf.spec) || !has(self.spec) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(oldSelf.spec) || !has(self.spec) || (has(oldSelf.status.adoption) && !has(oldSelf.status.adoption.adoptedAt) && (!has(oldSelf.status.members) || oldSelf.status.members.all(m, has(m.phase) && m.phase != 'Ready'))) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))"
+        - message: spec.storage.size needs a unit, as in 10Gi
+          rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || !self.spec.storage.size.matches('[0-9]$')"
+        - message: spec.storage.quota needs a unit, as in 2Gi
+          rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.quota) || !self.spec.storage.quota.matches('[0-9]$')"
     served: true
     storage: true
     subresources:
@@ -1420,7 +1426,7 @@ spec:
                         maxLength: 63
                         pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                       credentialsSecret:
-                        description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
+                        description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
                         type: string
                         minLength: 1
                         maxLength: 253
@@ -1717,6 +1723,18 @@ rules:
     verbs:
     - get
     - list
+  - apiGroups:
+    - ""
+    resources:
+    - namespaces
+    verbs:
+    - get
+  - apiGroups:
+    - apiextensions.k8s.io
+    resources:
+    - customresourcedefinitions
+    verbs:
+    - get
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -1812,6 +1830,8 @@ spec:
       labels:
         app.kubernetes.io/name: "kv-operator"
         app.kubernetes.io/instance: "kv-operator"
+        # The NetworkPolicies of clusters admit pods with this label.
+        kvoperator.io/operator: "true"
       annotations:
         kubectl.kubernetes.io/default-container: kv-operator
     spec:

@@ -148,7 +148,7 @@ spec:
                                 maxLength: 63
                                 pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                               credentialsSecret:
-                                description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
+                                description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -559,7 +559,7 @@ spec:
                             maxLength: 63
                             pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                           credentialsSecret:
-                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
+                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -700,14 +700,16 @@ spec:
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
                   storageClassName:
-                    description: StorageClass of the volumes. If unset, the default StorageClass is used. Cannot be changed after the cluster has formed.
+                    description: StorageClass of the volumes. If unset, the default StorageClass is used. Cannot be changed after the first member has formed or joined the cluster.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                 x-kubernetes-validations:
                 - message: spec.storage.size needs a unit, as in 10Gi
-                  rule: "self.size == oldSelf.size || !self.size.matches('^[0-9]{1,7}([.][0-9]+)?$')"
+                  rule: "self.size == oldSelf.size || !self.size.matches('[0-9]$')"
+                - message: spec.storage.quota needs a unit, as in 2Gi
+                  rule: "!has(self.quota) || (has(oldSelf.quota) && self.quota == oldSelf.quota) || !self.quota.matches('[0-9]$')"
                 - message: spec.storage.quota cannot be larger than spec.storage.size
                   rule: "!has(self.quota) || quantity(self.quota).compareTo(quantity(self.size)) <= 0"
               tls:
@@ -851,7 +853,7 @@ spec:
                             maxLength: 63
                             pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                           credentialsSecret:
-                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
+                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -1252,7 +1254,11 @@ spec:
         - message: metadata.name must be a DNS label that starts with a letter, because Service and host names are derived from it
           rule: "self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')"
         - message: "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass"
-          rule: "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(oldSelf.spec) || !has(self.spec) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(oldSelf.spec) || !has(self.spec) || (has(oldSelf.status.adoption) && !has(oldSelf.status.adoption.adoptedAt) && (!has(oldSelf.status.members) || oldSelf.status.members.all(m, has(m.phase) && m.phase != 'Ready'))) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))"
+        - message: spec.storage.size needs a unit, as in 10Gi
+          rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || !self.spec.storage.size.matches('[0-9]$')"
+        - message: spec.storage.quota needs a unit, as in 2Gi
+          rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.quota) || !self.spec.storage.quota.matches('[0-9]$')"
     served: true
     storage: true
     subresources:

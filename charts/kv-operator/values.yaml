@@ -47,8 +47,9 @@ rbac:
   create: true
   # -- Add permissions for KvClusters and KvSnapshots to the built-in view, edit and admin ClusterRoles.
   aggregate: true
-  # -- Allow the operator to read Nodes, PersistentVolumes and StorageClasses. Without this, it cannot look up zones,
-  # expand volumes, or replace a member whose local volume was lost with its node.
+  # -- Allow the operator to read Nodes, PersistentVolumes, StorageClasses, Namespaces and CRDs. Without this, it
+  # needs finalizers and cannot look up zones, expand volumes, or replace a member whose local volume was lost
+  # with its node.
   clusterReads: true
   # -- Allow the operator to manage cert-manager Certificates. Needed for clusters that use the CertManager issuer.
   certManager: true

@@ -15,4 +15,6 @@
 - { apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, watch, create, patch, delete] }
 - { apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, create, patch, delete] }
 - { apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [get, list] }
+- { apiGroups: [""], resources: [namespaces], verbs: [get] }
+- { apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get] }
 - { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update] }

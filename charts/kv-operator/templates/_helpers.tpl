@@ -85,7 +85,7 @@ cluster-scoped resources, or "own" for the operator's own namespace.
 {{- $resources := list -}}
 {{- range $resource := $rule.resources -}}
 {{- $place := "namespaced" -}}
-{{- if has $resource (list "nodes" "storageclasses" "persistentvolumes" "namespaces") -}}
+{{- if has $resource (list "nodes" "storageclasses" "persistentvolumes" "namespaces" "customresourcedefinitions") -}}
 {{- $place = "cluster" -}}
 {{- else if eq $resource "leases" -}}
 {{- $place = "own" -}}

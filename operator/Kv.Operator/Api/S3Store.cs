@@ -26,6 +26,7 @@ public abstract class S3Store : ApiModel
     [Length(1, 253)]
     [Description(
         "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally " +
-        "sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account.")]
+        "sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or " +
+        "name a Secret that has only ca.crt.")]
     public string? CredentialsSecret { get; set; }
 }

@@ -5,8 +5,11 @@ using Kv.Kubernetes.Crds;
 namespace Kv.Operator.Api;
 
 [ValidationRule(
-    "self.size == oldSelf.size || !self.size.matches('^[0-9]{1,7}([.][0-9]+)?$')",
+    "self.size == oldSelf.size || !self.size.matches('[0-9]$')",
     "spec.storage.size needs a unit, as in 10Gi")]
+[ValidationRule(
+    "!has(self.quota) || (has(oldSelf.quota) && self.quota == oldSelf.quota) || !self.quota.matches('[0-9]$')",
+    "spec.storage.quota needs a unit, as in 2Gi")]
 [ValidationRule(
     "!has(self.quota) || quantity(self.quota).compareTo(quantity(self.size)) <= 0",
     "spec.storage.quota cannot be larger than spec.storage.size")]
@@ -24,7 +27,7 @@ public sealed class StorageSpec : ApiModel
     [Length(1, 253)]
     [Description(
         "StorageClass of the volumes. If unset, the default StorageClass is used. Cannot be changed after the " +
-        "cluster has formed.")]
+        "first member has formed or joined the cluster.")]
     public string? StorageClassName { get; set; }
 
     [Pattern(Patterns.Bytes)]

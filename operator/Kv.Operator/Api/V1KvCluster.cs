@@ -24,8 +24,19 @@ namespace Kv.Operator.Api;
     "metadata.name must be a DNS label that starts with a letter, because Service and host names are derived from it")]
 [ValidationRule(
     "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(oldSelf.spec) || !has(self.spec) || " +
+    "(has(oldSelf.status.adoption) && !has(oldSelf.status.adoption.adoptedAt) && (!has(oldSelf.status.members) || " +
+    "oldSelf.status.members.all(m, has(m.phase) && m.phase != 'Ready'))) || " +
     "(has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && " +
     "(!has(self.spec.storage.storageClassName) || " +
     "self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))",
     "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass")]
+// Only a new object has no status. StorageSpec checks changes, so a stored byte count stays valid.
+[ValidationRule(
+    "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || " +
+    "!self.spec.storage.size.matches('[0-9]$')",
+    "spec.storage.size needs a unit, as in 10Gi")]
+[ValidationRule(
+    "has(self.status) || !has(self.spec) || !has(self.spec.storage.quota) || " +
+    "!self.spec.storage.quota.matches('[0-9]$')",
+    "spec.storage.quota needs a unit, as in 2Gi")]
 public sealed class V1KvCluster : CustomKubernetesEntity<KvClusterSpec, KvClusterStatus>;

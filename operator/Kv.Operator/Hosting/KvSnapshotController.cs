@@ -13,8 +13,8 @@ public sealed class KvSnapshotController(SnapshotReconciler reconciler)
         V1KvSnapshot entity, CancellationToken cancellationToken)
     {
         // Most snapshots are over, and are not worth a request each time that the cache is filled anew.
-        bool isAtRest = SnapshotReport.IsOver(entity) &&
-            entity.HasFinalizer(SnapshotNames.Finalizer) == (entity.Spec.DeletionPolicy == SnapshotDeletion.Delete);
+        bool isAtRest = SnapshotReport.IsOver(entity) && entity.HasFinalizer(SnapshotNames.Finalizer) ==
+            await reconciler.NeedsFinalizerAsync(entity, cancellationToken);
         TimeSpan? again = isAtRest
             ? null
             : await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);

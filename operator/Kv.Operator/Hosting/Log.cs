@@ -20,6 +20,9 @@ internal static partial class Log
         "Dropped {Count} {What}: the telemetry collector is unreachable, rejects them or is too slow.")]
     public static partial void LostTelemetry(ILogger logger, long count, string what);
 
+    [LoggerMessage(7, LogLevel.Warning, "The cleanup after a deleted object failed: {Message}")]
+    public static partial void CleanupFailed(ILogger logger, string message);
+
     [LoggerMessage(5, LogLevel.Critical, "Exiting because of an error: {Message}")]
     public static partial void Failed(ILogger logger, string message);
 }

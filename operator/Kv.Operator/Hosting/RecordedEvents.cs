@@ -14,6 +14,12 @@ public sealed class RecordedEvents(EventRecorder recorder, ILogger logger) : ICl
     public void Publish(V1KvCluster cluster, bool isWarning, string reason, string message) =>
         Publish((IKubernetesObject<V1ObjectMeta>)cluster, isWarning, reason, message);
 
+    public void LogStep(V1KvCluster cluster, string reason, string message)
+    {
+        string name = $"{cluster.Namespace()}/{cluster.Name()}";
+        Log.Decided(logger, name, reason, message);
+    }
+
     public void Publish(IKubernetesObject<V1ObjectMeta> about, bool isWarning, string reason, string message)
     {
         string name = $"{about.Namespace()}/{about.Name()}";

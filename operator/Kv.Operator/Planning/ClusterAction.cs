@@ -119,6 +119,8 @@ public abstract record ClusterAction(string Why)
 
     public sealed record EnterPhase(string Member, MemberPhase Phase, string Why) : ClusterAction(Why)
     {
+        internal bool IsEndOfJoining { get; init; }
+
         public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange()
                 .Change(Member, member => member with { Phase = Phase, Since = now, Reason = Why });

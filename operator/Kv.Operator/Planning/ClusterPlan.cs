@@ -57,6 +57,7 @@ public static class ClusterPlan
         ("volumes that grow", VolumeRules.AwaitGrowth),
         ("remains", RemovalRules.AwaitRemains),
         ("needless recovery", RecoveryRules.RefuseNeedless),
+        ("unready pods", JoiningRules.AwaitReadiness),
     ];
 
     public static ClusterAction Next(WantedCluster wanted, FoundCluster found) => Explain(wanted, found).Action;

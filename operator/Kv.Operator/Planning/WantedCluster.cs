@@ -37,6 +37,8 @@ public sealed record WantedCluster
 
     public bool IsDeleting { get; init; }
 
+    public bool NeedsFinalizer { get; init; } = true;
+
     public VolumeFate WhenScaled { get; init; }
 
     public VolumeFate WhenDeleted { get; init; } = VolumeFate.Retain;

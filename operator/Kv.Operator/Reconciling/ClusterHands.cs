@@ -174,7 +174,7 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
             stop);
 
     /// <summary>Also records what a later KvCluster of this name needs to know to resume.</summary>
-    private static void Retain(ClusterLayout layout, ClusterRecord record, V1PersistentVolumeClaim claim)
+    internal static void Retain(ClusterLayout layout, ClusterRecord record, V1PersistentVolumeClaim claim)
     {
         claim.SetLabel(Names.Retained, "true");
         if (StatusRecord.ParseId(claim.GetAnnotation(Names.InitializedFor)) != record.ClusterId)
@@ -190,6 +190,7 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
     private static void Resume(ClusterLayout layout, V1PersistentVolumeClaim claim)
     {
         claim.Metadata.Labels?.Remove(Names.Retained);
+        claim.SetAnnotation(Names.Voters, null); // It would be outdated if the operator misses the next deletion.
         claim.SetAnnotation(Names.Resumed, "true");
         claim.SetAnnotation(Names.ClusterUid, layout.Uid);
     }
@@ -265,7 +266,7 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
         }
     }
 
-    private static V1DeleteOptions Exactly(string uid, string version) => new()
+    internal static V1DeleteOptions Exactly(string uid, string version) => new()
     {
         Preconditions = new V1Preconditions { Uid = uid, ResourceVersion = version },
     };

@@ -26,6 +26,7 @@ public sealed class ClusterReconciler(
     private readonly LiveObjects _live = new(client);
     private readonly ClusterHands _hands = new(client, calls);
     private readonly SharedObjectsKeeper _keeper = new(client);
+    private readonly AuthorityKeeper _authority = new(client, cached);
     private readonly NodeZones _zones = new(client, clock);
 
     /// <summary>How patient plans are; tests are less so.</summary>
@@ -34,18 +35,36 @@ public sealed class ClusterReconciler(
     /// <summary>How often members of a cluster that is as wanted are asked how they are.</summary>
     public TimeSpan Heartbeat { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>Replaces the finalizer where the operator's permissions allow it. If null, the finalizer is used.
+    /// </summary>
+    public DeletionWatch? Deletions { get; init; }
+
     /// <returns>When to look again though nothing is heard; null for never.</returns>
     /// <exception cref="KubernetesException">The API refused something; to be tried again later.</exception>
     /// <exception cref="MemberCallException">The cluster refused something; to be tried again later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken stop)
     {
-        ClusterAction? action = await PassAsync(cached, mayAct: cached is LiveObjects, @namespace, name, stop);
-        if (action is { IsPassive: false } && cached is not LiveObjects)
-            action = await PassAsync(_live, mayAct: true, @namespace, name, stop);
+        V1KvCluster? cluster = await cached.FindAsync(@namespace, name, stop);
+        if (cluster is null)
+        {
+            _memories.TryRemove($"{@namespace}/{name}", out _);
+            return null;
+        }
+
+        // A new cluster must not resume from volumes that are about to be deleted.
+        if (Deletions?.IsPending(cluster) == true)
+            return Times.Recheck;
+        ClusterAction action = await PassAsync(cached, cluster, stop);
+        if (!action.IsPassive && cached is not LiveObjects)
+        {
+            V1KvCluster? live = await _live.FindAsync(@namespace, name, stop);
+            if (live is null || live.Uid() != cluster.Uid())
+                return null; // The watch has yet to report the deletion.
+            action = await PassAsync(_live, live, stop);
+        }
 
         return action switch
         {
-            null => null,
             ClusterAction.Nothing or ClusterAction.Blocked => Heartbeat,
             ClusterAction.Wait wait => PauseBeforeNext($"{@namespace}/{name}", wait),
             ClusterAction.LetGo => null,
@@ -53,19 +72,17 @@ public sealed class ClusterReconciler(
         };
     }
 
-    private async Task<ClusterAction?> PassAsync(
-        IClusterObjects objects, bool mayAct, string @namespace, string name, CancellationToken stop)
+    private async Task<ClusterAction> PassAsync(IClusterObjects objects, V1KvCluster cluster, CancellationToken stop)
     {
-        V1KvCluster? cluster = await objects.FindAsync(@namespace, name, stop);
-        if (cluster is null)
-        {
-            _memories.TryRemove($"{@namespace}/{name}", out _);
-            return null;
-        }
+        bool mayAct = objects is LiveObjects;
+        bool needsFinalizer =
+            Deletions is null || await Deletions.NeedsFinalizersAsync(cluster.Namespace() ?? "", stop);
+        if (!needsFinalizer && cluster.HasFinalizer(Names.Finalizer) && cluster.DeletionTimestamp() is null)
+            cluster = await DropFinalizerAsync(cluster, stop);
 
         ClusterMemory memory = MemoryOf(cluster);
         var layout = new ClusterLayout(cluster, defaults);
-        WantedCluster wanted = WantedReader.Read(layout, Times);
+        WantedCluster wanted = WantedReader.Read(layout, Times) with { NeedsFinalizer = needsFinalizer };
         (ClusterAction? obstacle, ClusterCertificates? certificates) =
             await PrepareAsync(objects, layout, wanted, memory, stop);
         var observer = new ClusterObserver(objects, client, calls, _zones, clock);
@@ -84,6 +101,21 @@ public sealed class ClusterReconciler(
 
         record = step.Action.Intend(record, found.Now);
         return await ActAsync(layout, seen with { Found = found }, record, memory, step, stop);
+    }
+
+    /// <summary>Earlier versions of the operator put the finalizer on every cluster.</summary>
+    private async Task<V1KvCluster> DropFinalizerAsync(V1KvCluster cluster, CancellationToken stop)
+    {
+        V1KvCluster changed = KubernetesJson.Clone(cluster);
+        changed.Metadata.Finalizers!.Remove(Names.Finalizer);
+        try
+        {
+            return await client.UpdateAsync(changed, stop);
+        }
+        catch (KubernetesException refused) when (IsRefusal(refused))
+        {
+            return cluster; // The finalizer still works, and the cluster must still be maintained.
+        }
     }
 
     /// <summary>Writes down what is intended, and does it.</summary>
@@ -202,6 +234,8 @@ public sealed class ClusterReconciler(
         async Task ReadTrustAsync(bool mayChange) =>
             certificates = await trust.PrepareAsync(layout, mayChange, stop);
         bool isTouched = IsTouched(wanted);
+        if (isTouched)
+            await _authority.KeepAsync(layout, memory, stop);
         ClusterAction? ofTrust = await ObstacleOfAsync(layout, () => ReadTrustAsync(isTouched));
         if (!isTouched)
             return (null, certificates);
@@ -273,7 +307,10 @@ public sealed class ClusterReconciler(
             return;
 
         memory.LastEvent = (reason, text);
-        events.Publish(cluster, step.Action is ClusterAction.Blocked, reason, text);
+        if (EventReasons.IsRoutine(step.Action))
+            events.LogStep(cluster, reason, text);
+        else
+            events.Publish(cluster, step.Action is ClusterAction.Blocked, reason, text);
     }
 
     private TimeSpan PauseBeforeNext(string key, ClusterAction.Wait wait) =>

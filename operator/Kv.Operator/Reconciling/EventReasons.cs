@@ -10,6 +10,12 @@ public static class EventReasons
     public const string Open = "Open";
     public const string RotateAuthority = "RotateAuthority";
 
+    /// <summary>Whether an action only carries out a decision that has its own event.</summary>
+    public static bool IsRoutine(ClusterAction action) => action
+        is ClusterAction.TakeInHand or ClusterAction.CreateVolume or ClusterAction.MarkVolume
+        or ClusterAction.OpenToClients or ClusterAction.EnterPhase { IsEndOfJoining: true }
+        or ClusterAction.CreatePod { Start: PodStart.FormCluster or PodStart.JoinCluster };
+
     public static string Of(ClusterAction action) => action switch
     {
         ClusterAction.Blocked blocked => blocked.Obstacle.ToString(),

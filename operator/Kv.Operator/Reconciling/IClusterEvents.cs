@@ -6,4 +6,9 @@ namespace Kv.Operator.Reconciling;
 public interface IClusterEvents
 {
     void Publish(V1KvCluster cluster, bool isWarning, string reason, string message);
+
+    /// <summary>Reports a routine step in the operator's log only.</summary>
+    void LogStep(V1KvCluster cluster, string reason, string message)
+    {
+    }
 }

@@ -65,7 +65,7 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         V1Secret? secret = await client.GetAsync<V1Secret>(secretName, layout.Namespace, stop);
         string[] missing =
         [
-            .. S3Access.SecretKeys.Where(key => secret?.Data?.ContainsKey(key) != true),
+            .. S3Access.RequiredKeys(secret).Where(key => secret?.Data?.ContainsKey(key) != true),
         ];
         if (secret is null)
             return (null, $"The Secret {secretName} with the snapshot's S3 credentials does not exist.");

@@ -24,7 +24,7 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
             return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} has no ready member yet.");
 
         if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
-            await MissingAsync(snapshot, tls, ["ca.crt", "tls.crt", "tls.key"], stop) is { } noTls)
+            await MissingAsync(snapshot, tls, _ => ["ca.crt", "tls.crt", "tls.key"], stop) is { } noTls)
         {
             return noTls;
         }
@@ -47,7 +47,7 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
         }
 
         return site.Secret is { } secret
-            ? await MissingAsync(snapshot, secret, S3Access.SecretKeys, stop)
+            ? await MissingAsync(snapshot, secret, S3Access.RequiredKeys, stop)
             : null;
     }
 
@@ -63,12 +63,12 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
     }
 
     private async Task<(string Reason, string Message)?> MissingAsync(
-        V1KvSnapshot snapshot, string name, IEnumerable<string> keys, CancellationToken stop)
+        V1KvSnapshot snapshot, string name, Func<V1Secret, IReadOnlyList<string>> keysOf, CancellationToken stop)
     {
         V1Secret? secret = await client.GetAsync<V1Secret>(name, snapshot.Namespace(), stop);
         if (secret is null)
             return ("SecretMissing", $"The Secret {name} does not exist in this namespace.");
-        string[] missing = [.. keys.Where(key => secret.Data?.ContainsKey(key) != true)];
+        string[] missing = [.. keysOf(secret).Where(key => secret.Data?.ContainsKey(key) != true)];
         return missing.Length == 0
             ? null
             : ("SecretIncomplete", $"The Secret {name} is missing {string.Join(", ", missing)}.");

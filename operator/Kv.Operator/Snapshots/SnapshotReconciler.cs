@@ -4,6 +4,7 @@ using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Snapshots;
 
@@ -27,6 +28,14 @@ public sealed class SnapshotReconciler(
     private readonly SnapshotObstacles _obstacles = new(client);
     private readonly SnapshotRemoval _removal = new(client, events, defaults, clock);
     private readonly JobRunner _jobs = new(client, clock);
+
+    /// <summary>Replaces the finalizer where the operator's permissions allow it. If null, the finalizer is used.
+    /// </summary>
+    public DeletionWatch? Deletions { get; init; }
+
+    public async Task<bool> NeedsFinalizerAsync(V1KvSnapshot snapshot, CancellationToken stop) =>
+        snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
+        (Deletions is null || await Deletions.NeedsFinalizersAsync(snapshot.Namespace() ?? "", stop));
 
     /// <returns>When to look again though nothing is heard; null for never.</returns>
     /// <exception cref="KubernetesException">The API refused something; to be tried again later.</exception>
@@ -78,7 +87,7 @@ public sealed class SnapshotReconciler(
     /// </summary>
     private async Task<bool> KeepFinalizerAsync(V1KvSnapshot snapshot, CancellationToken stop)
     {
-        bool isWanted = snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete;
+        bool isWanted = await NeedsFinalizerAsync(snapshot, stop);
         if (snapshot.HasFinalizer(SnapshotNames.Finalizer) == isWanted)
             return false;
         V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
@@ -93,6 +102,14 @@ public sealed class SnapshotReconciler(
 
     private async Task<TimeSpan?> BeginAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
     {
+        if (Deletions?.IsPending(snapshot) == true)
+            return Soon;
+        if (Deletions is not null && await Deletions.Snapshots.FindJobAtAsync(snapshot, stop) is { } deleting)
+        {
+            string message = $"Waiting for the Job {deleting.Name()} to delete an earlier snapshot of this name.";
+            return await AwaitAsync(snapshot, "ForeignObject", message, stop);
+        }
+
         V1Job job = SnapshotJob.Take(snapshot, layout);
         DateTime? begun = snapshot.Status?.StartedAt;
         snapshot = await ReportAsync(

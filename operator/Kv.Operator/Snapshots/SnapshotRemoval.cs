@@ -30,8 +30,7 @@ internal sealed class SnapshotRemoval(
             return null;
         if (await EndTakingAsync(snapshot, stop))
             return Soon;
-        bool isToStay = snapshot.Spec.DeletionPolicy == SnapshotDeletion.Retain || snapshot.Status?.StartedAt is null;
-        if (isToStay)
+        if (!HasFileToDelete(snapshot))
             return await LetGoAsync(snapshot, stop);
         if (clock.GetUtcNow().UtcDateTime - snapshot.DeletionTimestamp() < CacheDelay)
             return Soon;
@@ -52,16 +51,25 @@ internal sealed class SnapshotRemoval(
         }
     }
 
-    private async Task<string?> FindReasonToKeepAsync(
-        V1KvSnapshot snapshot, V1KvCluster? cluster, CancellationToken stop)
+    public static bool HasFileToDelete(V1KvSnapshot snapshot) =>
+        snapshot is { Spec.DeletionPolicy: SnapshotDeletion.Delete, Status.StartedAt: not null };
+
+    /// <summary>A deletion by Helm or by the garbage collector looks the same as one by a person.</summary>
+    /// <returns>The reason to keep the file; null if neither can have deleted the KvSnapshot.</returns>
+    public static string? FindOtherDeleter(V1KvSnapshot snapshot, V1KvCluster? cluster)
     {
-        // A deletion by Helm or by the garbage collector looks the same as one by a person.
         if (snapshot.GetAnnotation(HelmRelease) is { } release)
             return $"the KvSnapshot belongs to the Helm release {release}";
         bool hasLiveOwner = cluster is not null && cluster.DeletionTimestamp() is null && snapshot.IsOwnedBy(cluster);
-        if (!hasLiveOwner && snapshot.OwnerReferences() is [var owner, ..])
-            return $"the KvSnapshot may have been deleted with its owner, the {owner.Kind} {owner.Name}";
-        return await DeletionProbe.AskAsync(client, snapshot, stop) switch
+        return !hasLiveOwner && snapshot.OwnerReferences() is [var owner, ..]
+            ? $"the KvSnapshot may have been deleted with its owner, the {owner.Kind} {owner.Name}"
+            : null;
+    }
+
+    private async Task<string?> FindReasonToKeepAsync(
+        V1KvSnapshot snapshot, V1KvCluster? cluster, CancellationToken stop)
+    {
+        return FindOtherDeleter(snapshot, cluster) ?? await DeletionProbe.AskAsync(client, snapshot, stop) switch
         {
             DeletionScope.Definition => "the KvSnapshot CRD is being deleted",
             DeletionScope.Namespace => "the namespace is being deleted",

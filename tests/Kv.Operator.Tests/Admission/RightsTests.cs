@@ -29,11 +29,17 @@ public sealed class RightsTests : IAsyncLifetime
         ("list", "", "nodes"), ("get", "", "persistentvolumes"), ("list", "storage.k8s.io", "storageclasses"),
     ];
 
+    /// <summary>The first is a dry run by an operator that uses finalizers. The second removes a finalizer in the
+    /// runtime, and is how earlier versions added it.</summary>
+    private static readonly (string Verb, string Group, string Resource)[] OfFinalizers =
+        [("create", "kvoperator.io", "kvclusters"), ("patch", "kvoperator.io", "kvclusters")];
+
     /// <summary>Asked for where cert-manager is the issuer: see <see cref="CertManagerTests"/>.</summary>
     private static readonly string[] OfCertManager = ["certificates"];
 
     /// <summary>What the operator can do without, where it may only look at some namespaces.</summary>
-    private static readonly string[] OfTheWholeCluster = ["nodes", "persistentvolumes", "storageclasses"];
+    private static readonly string[] OfTheWholeCluster =
+        ["nodes", "persistentvolumes", "storageclasses", "namespaces", "customresourcedefinitions"];
 
     private readonly TempDirectory _folder = new();
     private readonly ConcurrentQueue<string> _log = new();
@@ -53,7 +59,8 @@ public sealed class RightsTests : IAsyncLifetime
         Assert.Empty(_heard.Where(each => !each.Value).Select(each => each.Key));
         Assert.Empty(_heard.Keys.Except(Granted(role)));
         Assert.Equal(
-            OfOtherPlaces, Granted(role).Except(_heard.Keys).Where(each => !OfCertManager.Contains(each.Resource)));
+            [.. OfFinalizers, .. OfOtherPlaces],
+            Granted(role).Except(_heard.Keys).Where(each => !OfCertManager.Contains(each.Resource)));
     }
 
     [Fact]
@@ -69,6 +76,7 @@ public sealed class RightsTests : IAsyncLifetime
 
         Assert.Empty(_heard.Where(each => !each.Value).Select(each => each.Key.Resource).Distinct()
             .Except(OfTheWholeCluster));
+        Assert.Contains(OfFinalizers[0], _heard.Keys);
     }
 
     public async ValueTask InitializeAsync()
@@ -114,6 +122,7 @@ public sealed class RightsTests : IAsyncLifetime
               "networkPolicy": { "enabled": true }
             }
             """);
+        cluster["metadata"]!["finalizers"] = new JsonArray("kvoperator.io/cluster"); // as an earlier operator left it
         await _sandbox.Client.CreateAsync(path, cluster);
         await UntilReadyAsync(path, run);
 
@@ -147,6 +156,7 @@ public sealed class RightsTests : IAsyncLifetime
         await ChangeAsync(path, """{ "spec": { "storage": { "retention": { "whenDeleted": "Delete" } } } }""");
         await _sandbox.Client.DeleteAsync(path + "/full");
         await UntilAsync(run, "be gone", async () => await _sandbox.Client.FindAsync(path + "/full") is null);
+        await UntilHeardAsync(run, ("delete", "", "persistentvolumeclaims"));
     }
 
     /// <summary>One snapshot of a schedule takes the place of another.</summary>
@@ -161,6 +171,7 @@ public sealed class RightsTests : IAsyncLifetime
         snapshot["metadata"]!["labels"] = new JsonObject { ["kvoperator.io/snapshot-schedule"] = "full" };
         snapshot["metadata"]!["annotations"] =
             new JsonObject { ["kvoperator.io/cluster-uid"] = cluster.Text("metadata", "uid") };
+        snapshot["metadata"]!["finalizers"] = new JsonArray("kvoperator.io/snapshot");
         snapshot["spec"] = JsonFields.ParseObject(
             """
             {

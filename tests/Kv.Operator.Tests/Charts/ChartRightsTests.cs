@@ -7,7 +7,8 @@ namespace Kv.Operator.Tests.Charts;
 /// each where it is needed, and none besides.</summary>
 public sealed class ChartRightsTests : IDisposable
 {
-    private static readonly string[] OfNoNamespace = ["nodes", "persistentvolumes", "storageclasses"];
+    private static readonly string[] OfNoNamespace =
+        ["nodes", "persistentvolumes", "storageclasses", "namespaces", "customresourcedefinitions"];
 
     private readonly Helm _helm = new();
 

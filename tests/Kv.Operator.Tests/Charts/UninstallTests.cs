@@ -1,3 +1,4 @@
+using Kv.Operator.Tests.RealNodes;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Sandbox.ApiServer.Storage;
@@ -9,7 +10,8 @@ namespace Kv.Operator.Tests.Charts;
 
 /// <summary>Removes and reinstalls the operator without Helm, while a cluster and a backup exist whose policies both
 /// say Delete.</summary>
-[Kubernetes(KubernetesAttribute.Both)]
+[Collection(nameof(ReadmeTests))] // alone, because it deletes the CRDs
+[Kubernetes(KubernetesAttribute.Real)]
 public sealed class UninstallTests : IAsyncLifetime
 {
     private const string Demo = """
@@ -20,7 +22,7 @@ public sealed class UninstallTests : IAsyncLifetime
         ---
         apiVersion: kvoperator.io/v1
         kind: KvCluster
-        metadata: { name: demo }
+        metadata: { name: demo, finalizers: [kvoperator.io/cluster] } # as an earlier operator left it
         spec:
           replicas: 1
           storage: { size: 1Gi, retention: { whenDeleted: Delete } }
@@ -31,40 +33,46 @@ public sealed class UninstallTests : IAsyncLifetime
         """;
 
     private readonly TempDirectory _folder = new();
-    private SandboxCluster _sandbox = null!;
+    private SandboxCluster? _sandbox;
     private Kubectl _kubectl = null!;
 
     [Fact]
     public async Task Backups_and_volumes_outlive_the_operator_and_its_CRDs()
     {
         await InstallAsync();
-        await _kubectl.RunWithAsync(Demo, "apply", "-f", "-");
-        await RunAsync("wait --for=condition=Ready kvc/demo --timeout=55s");
+        string id = await ApplyDemoAsync();
         await RunAsync("wait --for=condition=BackupReady kvc/demo --timeout=55s");
         Assert.Matches("MESSAGE\n.* is stored and verified", await RunAsync("get kvs"));
-        const string Objects = "get kvc,kvs,pods,pvc -o jsonpath={..metadata.uid}{..metadata.deletionTimestamp}";
-        string before = await RunAsync(Objects);
+        string volume = await RunAsync("get pvc/backups -o jsonpath={.spec.volumeName}");
+        string backup = Path.Combine(
+            await RunAsync($"get pv/{volume} -o jsonpath={{.spec.local.path}}{{.spec.hostPath.path}}"),
+            await RunAsync("get kvs -o jsonpath={..status.location}"));
 
-        await _kubectl.RunAsync("delete", "--ignore-not-found", "-f", PathOf("uninstall.yaml"));
-        await RunAsync("wait --for=delete pods --all -n kv-operator --timeout=55s");
-        Assert.Equal(before, await RunAsync(Objects));
-
-        await _kubectl.RunAsync("delete", "--ignore-not-found", "--wait=false", "-f", PathOf("install.yaml"));
-        await RunAsync("wait --for=delete namespace/kv-operator --timeout=55s");
+        await DeleteAsync("install.yaml");
         await InstallAsync();
-        await RunAsync("wait --for=delete crd/kvclusters.kvoperator.io crd/kvsnapshots.kvoperator.io --timeout=55s");
+        Assert.Equal(id, await ApplyDemoAsync());
+        await RunAsync("wait --for=condition=BackupReady kvc/demo --timeout=55s");
 
-        var files = new EnumerationOptions
-        {
-            RecurseSubdirectories = true,
-            AttributesToSkip = FileAttributes.ReparsePoint,
-        };
-        Assert.NotEmpty(Directory.GetFiles(_folder["sandbox"], "demo-*.db", files));
+        const string Objects = "get kvc,kvs,pvc -o jsonpath={..metadata.uid}{..metadata.deletionTimestamp}";
+        const string Member = "get pod/demo-0 -o jsonpath={.metadata.uid}{.metadata.deletionTimestamp}";
+        string before = await RunAsync(Objects) + await RunAsync(Member);
+        await DeleteAsync("uninstall.yaml");
+        await RunAsync("wait --for=delete pods --all -n kv-operator --timeout=55s");
+        Assert.Equal(before, await RunAsync(Objects) + await RunAsync(Member));
+
+        await RunAsync("delete crd kvclusters.kvoperator.io kvsnapshots.kvoperator.io --timeout=55s");
+        Assert.True(File.Exists(backup));
         Assert.Empty(await RunAsync("get pvc/data-demo-0 -o jsonpath={.metadata.deletionTimestamp}"));
     }
 
     public async ValueTask InitializeAsync()
     {
+        if (RealCluster.IsPresent)
+        {
+            _kubectl = new Kubectl(RealCluster.Kubeconfig, _folder["cache"]);
+            return;
+        }
+
         _sandbox = await SandboxCluster.StartAsync(
             new SandboxOptions
             {
@@ -80,7 +88,18 @@ public sealed class UninstallTests : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        await _sandbox.DisposeAsync();
+        if (_sandbox is not null)
+        {
+            await _sandbox.DisposeAsync();
+        }
+        else
+        {
+            await RealCluster.ReportAsync("default");
+            await DeleteAsync("uninstall.yaml");
+            await RunAsync("delete jobs,pods,pvc --all");
+            await RunAsync("wait --for=delete pods --all -n kv-operator --timeout=55s");
+        }
+
         _folder.Dispose();
     }
 
@@ -88,12 +107,26 @@ public sealed class UninstallTests : IAsyncLifetime
 
     private Task<string> RunAsync(string command) => _kubectl.RunAsync(command.Split(' '));
 
+    private Task<string> DeleteAsync(string manifest) =>
+        _kubectl.RunAsync("delete", "--ignore-not-found", "--timeout=55s", "-f", PathOf(manifest));
+
+    /// <returns>The cluster ID.</returns>
+    private async Task<string> ApplyDemoAsync()
+    {
+        await _kubectl.RunWithAsync(Demo, "apply", "-f", "-");
+        await RunAsync("wait --for=jsonpath={.status.clusterId} kvc/demo --timeout=55s");
+        await RunAsync("wait --for=condition=Ready kvc/demo --timeout=55s");
+        return await RunAsync("get kvc/demo -o jsonpath={.status.clusterId}");
+    }
+
     // Pods of the sandbox share one network, so each listens on its own address.
     private async Task InstallAsync()
     {
-        string manifest = (await File.ReadAllTextAsync(PathOf("install.yaml")))
-            .Replace("=0.0.0.0:", "=$(POD_IP):", StringComparison.Ordinal)
-            .Replace("=0.0.0.0", "=$$(POD_IP)", StringComparison.Ordinal);
+        string manifest = await File.ReadAllTextAsync(PathOf("install.yaml"));
+        manifest = RealCluster.IsPresent
+            ? manifest.Replace("kvoperator/kv-", "localhost/kvoperator/kv-", StringComparison.Ordinal)
+            : manifest.Replace("=0.0.0.0:", "=$(POD_IP):", StringComparison.Ordinal)
+                .Replace("=0.0.0.0", "=$$(POD_IP)", StringComparison.Ordinal);
         await _kubectl.RunWithAsync(manifest, "apply", "--server-side", "-f", "-");
         await RunAsync("wait --for=condition=Available deployment/kv-operator -n kv-operator --timeout=55s");
     }

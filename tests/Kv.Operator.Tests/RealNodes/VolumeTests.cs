@@ -1,3 +1,4 @@
+using Kv.Kubernetes;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
@@ -24,12 +25,15 @@ public sealed class VolumeTests : RealNodeTest
     }
 
     [RealFact]
-    public async Task A_volume_grows_and_is_deleted_with_its_cluster()
+    public async Task A_volume_gets_a_corrected_class_grows_without_a_restart_and_is_deleted_with_its_cluster()
     {
         string folder;
-        await using (ScenarioCluster cluster = await CreateAsync(1))
+        await using (ScenarioCluster cluster = await CreateAsync(1, spec => spec.Storage.StorageClassName = "typo"))
         {
+            await cluster.UntilAsync("report the unbound claim", found => ScenarioCluster.IsTrue(found, "Degraded"));
+            await cluster.ChangeAsync("""{"storage":{"storageClassName":"standard"}}""");
             await cluster.UntilReadyAsync();
+            string pod = cluster.Pods.Single().Uid();
             string claim = $"data-{cluster.Name}-0";
             folder = await Site.VolumeOfAsync(claim);
 
@@ -39,6 +43,11 @@ public sealed class VolumeTests : RealNodeTest
             var grown = await Site.Client.GetAsync<V1PersistentVolumeClaim>(claim, Site.Space);
             Assert.Equal(2L << 30, grown!.Status.Capacity!["storage"].ToInt64());
             Assert.Equal(folder, await Site.VolumeOfAsync(claim));
+            Assert.Equal(pod, cluster.Pods.Single().Uid());
+
+            await cluster.ChangeAsync("""{"storage":{"size":"1Gi"}}""");
+            await cluster.UntilAsync("report that the volume cannot shrink", found =>
+                found.Status.Conditions!.Any(each => each.Reason == "CannotShrink"));
         }
 
         await UntilAsync("the volume to be deleted", () => Task.FromResult(!Directory.Exists(folder)));

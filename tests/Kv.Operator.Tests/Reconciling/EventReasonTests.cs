@@ -18,6 +18,17 @@ public sealed class EventReasonTests
         """;
 
     [Fact]
+    public async Task Forming_three_members_records_only_the_decisions()
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+
+        Assert.Equal(
+            ["Join", "LatchCluster", "Join", "AddLearner", "Promote", "Join", "AddLearner", "Promote"],
+            harness.Events.Select(each => each.Split(' ')[1]).Where(reason => reason != EventReasons.Open));
+    }
+
+    [Fact]
     public void Every_action_and_obstacle_has_its_published_reason()
     {
         IEnumerable<ClusterAction> actions = typeof(ClusterAction).GetNestedTypes()

@@ -79,6 +79,9 @@ public sealed class Harness : IDisposable
     /// <summary>All phases that were ever written.</summary>
     public HashSet<string> Phases { get; } = [];
 
+    /// <summary>Used from the operator's next start. Without it, the operator uses finalizers.</summary>
+    public DeletionWatch? Deletions { get; set; }
+
     public int Deaths { get; private set; }
 
     public V1KvCluster? Cluster => Api.All<V1KvCluster>().SingleOrDefault();
@@ -275,6 +278,7 @@ public sealed class Harness : IDisposable
         Clock)
     {
         Times = new PlanTimes(),
+        Deletions = Deletions,
     };
 
     private sealed class Listener(List<string> heard) : IClusterEvents

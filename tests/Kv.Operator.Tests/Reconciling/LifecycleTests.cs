@@ -1,27 +1,51 @@
+using System.Text.RegularExpressions;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
+using Kv.Operator.Snapshots;
+using Kv.Operator.Tests.Snapshots;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>People and tools change a cluster in random order while a client writes. The simulated members have no
-/// keys, so the test tracks which writes each claim holds.</summary>
+/// <summary>People and tools change a cluster, its snapshots, claims and nodes, and the operator in random order while
+/// a client writes. The first operator uses finalizers, as earlier versions did; its successors do not.</summary>
 public sealed class LifecycleTests : IDisposable
 {
     private readonly Harness _world = new();
-    private readonly Dictionary<string, int> _lastWriteByClaim = [];
-    private int _acknowledged;
+    private readonly SnapshotHarness _backups;
+    private readonly SimulatedKeys _keys;
+
+    /// <summary>The keys of clusters that the user left behind to start empty, by cluster ID.</summary>
+    private readonly Dictionary<string, int[]> _setAside = [];
+
+    /// <summary>Files whose KvSnapshot was deleted on purpose, with the policy Delete.</summary>
+    private readonly HashSet<string> _unwanted = [];
+
+    private bool _isInstalled = true;
+    private string? _clusterId;
+
+    public LifecycleTests()
+    {
+        _backups = new SnapshotHarness(_world);
+        _keys = new SimulatedKeys(_world, _backups);
+        _backups.AddSecret();
+        WatchedDeletions.Define(_world.Api);
+        _world.Api.Add(new V1Namespace { Metadata = new() { Name = "default" } });
+        _world.Change(cluster => cluster.Spec.Repair = new RepairSpec { NodeTimeoutSeconds = 10 });
+    }
 
     [Theory]
     [Seeds(200)]
-    public async Task Every_acknowledged_write_is_served_in_the_end(int seed)
+    public async Task Every_acknowledged_key_is_served_or_kept_where_the_status_says(int seed)
     {
         var random = new Random(seed);
-        _world.Change(cluster => cluster.Spec.Repair = new RepairSpec { NodeTimeoutSeconds = 10 });
-        await UntilAsync(() => _acknowledged > 0);
-        for (int change = 0; change < 8; change++)
+        if (random.Next(3) > 0)
+            Install();
+        await UntilAsync(() => _keys.Acknowledged.Count > 0);
+        for (int change = 0; change < 10; change++)
         {
             await ChangeAsync(random, change);
             for (int steps = random.Next(12); steps > 0; steps--)
@@ -29,14 +53,22 @@ public sealed class LifecycleTests : IDisposable
         }
 
         await UntilAsync(_world.IsAsWanted);
-        Assert.All(ServingClaims(), claim => Assert.Equal(_acknowledged, _lastWriteByClaim[claim]));
+        Assert.All(_world.Cluster!.Status.Members!, member =>
+            Assert.Equal(_keys.Acknowledged.ToArray(), _keys.OnVolumeOf(member.Name)));
+        Assert.Empty(_backups.Written.Except(_unwanted).Except(_backups.Kept.Keys));
+        if (_setAside.Count > 0)
+            await FindSetAsideKeysAsync();
     }
 
-    public void Dispose() => _world.Dispose();
+    public void Dispose()
+    {
+        _backups.Dispose();
+        _world.Dispose();
+    }
 
     private async Task ChangeAsync(Random random, int change)
     {
-        switch (random.Next(9))
+        switch (random.Next(16))
         {
             case 0 or 1:
                 _world.Change(cluster => cluster.Spec.Replicas = random.Next(1, 5));
@@ -49,10 +81,23 @@ public sealed class LifecycleTests : IDisposable
                 _world.Change(cluster => cluster.Spec.Image = $"good:3.7.{change}");
                 break;
             case 4:
-                _world.RestartOperator();
+                Install();
                 break;
-            case 5 or 6:
-                await ReapplyAsync(lostMember: null);
+            case 5:
+                await UninstallAsync();
+                break;
+            case 6:
+                await DeleteDefinitionsAsync(random);
+                break;
+            case 7 or 8:
+                _world.Apply(await DeleteClusterAsync(VolumeRetention.Retain));
+                break;
+            case 9 or 10 or 11 or 12:
+                ChangeSnapshots(random, $"manual-{change}");
+                break;
+            case 13:
+                await UntilAsync(_world.IsAsWanted);
+                await (random.Next(2) == 0 ? StartEmptyAsync() : RestoreAsync(random, $"final-{change}"));
                 break;
             default:
                 await UntilAsync(_world.IsAsWanted);
@@ -62,6 +107,40 @@ public sealed class LifecycleTests : IDisposable
         }
     }
 
+    private void ChangeSnapshots(Random random, string name)
+    {
+        V1KvSnapshot[] all = [.. _backups.Snapshots.Where(each => each.GetLabel(SnapshotNames.UpgradeLabel) is null)];
+        switch (random.Next(all.Length == 0 ? 2 : 4))
+        {
+            case 0:
+                AddSnapshot(name, (SnapshotDeletion)random.Next(2));
+                break;
+            case 1:
+                _world.Change(cluster => cluster.Spec.Snapshots = new SnapshotScheduleSpec
+                {
+                    Schedule = "* * * * *",
+                    Immediate = true,
+                    Destination = SnapshotHarness.ToS3(),
+                    Retention = new() { KeepLast = 2 },
+                });
+                break;
+            default:
+                V1KvSnapshot chosen = all[random.Next(all.Length)];
+                var policy = (SnapshotDeletion)random.Next(2);
+                _world.Api.Change<V1KvSnapshot>(chosen.Name(), each => each.Spec.DeletionPolicy = policy);
+                _backups.Delete(chosen.Name());
+                if (policy == SnapshotDeletion.Delete)
+                    _unwanted.Add(SnapshotSite.Of(chosen).Url);
+                break;
+        }
+    }
+
+    private void AddSnapshot(string name, SnapshotDeletion policy) => _world.Api.Add(new V1KvSnapshot
+    {
+        Metadata = new() { Name = name, NamespaceProperty = "default" },
+        Spec = new KvSnapshotSpec { Cluster = "demo", Destination = SnapshotHarness.ToS3(), DeletionPolicy = policy },
+    });
+
     private async Task DamageAsync(Random random, string member)
     {
         switch (random.Next(4))
@@ -70,7 +149,9 @@ public sealed class LifecycleTests : IDisposable
                 _world.Api.MarkDeleted<V1PersistentVolumeClaim>($"data-{member}");
                 break;
             case 1:
-                await ReapplyAsync(member);
+                KvClusterSpec spec = await DeleteClusterAsync(VolumeRetention.Retain);
+                _world.Api.MarkDeleted<V1PersistentVolumeClaim>($"data-{member}");
+                _world.Apply(spec);
                 break;
             case 2:
                 _world.Kubelet.LoseNodeOf(member);
@@ -80,24 +161,121 @@ public sealed class LifecycleTests : IDisposable
                 break;
             default:
                 _world.Kubelet.Troubles[member] = PodTrouble.OutOfMemory;
-                await _world.RunAsync(minutes: 1);
+                DateTimeOffset end = _world.Clock.GetUtcNow().AddMinutes(1);
+                await UntilAsync(() => _world.Clock.GetUtcNow() > end);
                 Assert.True(_world.Members.IsVoter(member));
                 _world.Kubelet.Troubles.Clear();
                 break;
         }
     }
 
-    private async Task ReapplyAsync(string? lostMember)
+    private void Install()
     {
-        KvClusterSpec spec = _world.Cluster!.Spec;
-        await _world.DeleteAsync();
-        if (lostMember is not null)
-            _world.Api.Remove<V1PersistentVolumeClaim>($"data-{lostMember}");
+        _backups.StartWatching();
+        _world.Deletions = _backups.Deletions!.Watch;
+        _world.RestartOperator();
+        _isInstalled = true;
+    }
+
+    /// <summary>The documentation says to upgrade an earlier operator before removing it.</summary>
+    private async Task UpgradeAsync()
+    {
+        if (_world.Deletions is null)
+            Install();
+        bool IsFree() => !_world.Cluster!.HasFinalizer(Names.Finalizer) &&
+            !_backups.Snapshots.Any(each => each.HasFinalizer(SnapshotNames.Finalizer));
+        if (!IsFree())
+            await UntilAsync(IsFree);
+    }
+
+    private async Task UninstallAsync()
+    {
+        await UpgradeAsync();
+        _isInstalled = false;
+    }
+
+    private async Task DeleteDefinitionsAsync(Random random)
+    {
+        await (random.Next(2) == 0 ? UninstallAsync() : UpgradeAsync());
+        _world.Clock.Advance(TimeSpan.FromSeconds(1));
+        foreach (V1KvSnapshot snapshot in _backups.Snapshots)
+            _backups.Delete(snapshot.Name());
+        KvClusterSpec spec = await DeleteClusterAsync((VolumeRetention)random.Next(2));
+        WatchedDeletions.Define(_world.Api);
         _world.Apply(spec);
     }
 
+    /// <returns>The manifest, without the choice that the documentation says to remove.</returns>
+    private async Task<KvClusterSpec> DeleteClusterAsync(VolumeRetention volumes)
+    {
+        _world.Change(cluster => cluster.Spec.Storage.Retention.WhenDeleted = volumes);
+        KvClusterSpec spec = KubernetesJson.Clone(_world.Cluster!).Spec;
+        spec.Storage.ResumeFrom = null;
+        if (_world.Cluster!.HasFinalizer(Names.Finalizer))
+        {
+            _world.Api.MarkDeleted<V1KvCluster>("demo");
+            await UntilAsync(() => _world.Cluster is null);
+        }
+
+        _world.Api.Remove<V1KvCluster>("demo");
+        return spec;
+    }
+
+    private async Task StartEmptyAsync()
+    {
+        KvClusterSpec spec = await DeleteClusterAsync(VolumeRetention.Retain);
+        _setAside[_clusterId!] = [.. _keys.Acknowledged];
+        _keys.Acknowledged.Clear();
+        spec.Bootstrap = null;
+        await FormAnotherAsync(spec);
+    }
+
+    /// <summary>Destroys the cluster with its volumes on purpose, so that only a backup has the keys.</summary>
+    private async Task RestoreAsync(Random random, string name)
+    {
+        _keys.IsWriting = false;
+        AddSnapshot(name, SnapshotDeletion.Delete);
+        V1KvSnapshot Snapshot() => _backups.Snapshots.Single(each => each.Name() == name);
+        await UntilAsync(() => SnapshotReport.IsGood(Snapshot()));
+        var location = new Uri(Snapshot().Status.Location!);
+        if (random.Next(2) == 0)
+            await DeleteDefinitionsAsync(random);
+        await UntilAsync(_world.IsAsWanted);
+
+        string[] members = [.. _world.Members.Members.Select(SimulatedMembers.HostOf)];
+        KvClusterSpec spec = await DeleteClusterAsync(VolumeRetention.Delete);
+        await UntilAsync(() => members.All(member => _world.ClaimOf(member) is null));
+        var file = new S3Location { Bucket = location.Host, Key = location.AbsolutePath[1..] };
+        spec.Bootstrap = new BootstrapSpec { FromSnapshot = new() { Location = new() { S3 = file } } };
+        _keys.IsWriting = true;
+        await FormAnotherAsync(spec);
+    }
+
+    private async Task FormAnotherAsync(KvClusterSpec spec)
+    {
+        _world.Members.Abandon();
+        spec.Storage.ResumeFrom = "None";
+        _world.Apply(spec);
+        int before = _keys.Acknowledged.Count;
+        await UntilAsync(() => _keys.Acknowledged.Count > before);
+    }
+
+    private async Task FindSetAsideKeysAsync()
+    {
+        _world.Apply(await DeleteClusterAsync(VolumeRetention.Retain));
+        await UntilAsync(() => OfferedVolumes(_clusterId).Length > 0);
+        foreach ((string id, int[] keys) in _setAside)
+            Assert.Contains(OfferedVolumes(id), member => _keys.OnVolumeOf(member).SequenceEqual(keys));
+    }
+
+    private string[] OfferedVolumes(string? clusterId) =>
+        Regex.Match(_world.Cluster?.Status.Message ?? "", $"\"{clusterId}\" to resume from the volumes of ([^;]+);")
+            .Groups[1].Value.Split(", ", StringSplitOptions.RemoveEmptyEntries);
+
     private async Task UntilAsync(Func<bool> isSo)
     {
+        if (!_isInstalled)
+            Install();
         for (int step = 0; step < 500; step++)
         {
             await StepAsync();
@@ -110,21 +288,53 @@ public sealed class LifecycleTests : IDisposable
 
     private async Task StepAsync()
     {
-        await _world.StepAsync();
-        bool isOpen = _world.Api.All<V1Pod>().Any(pod => pod.GetLabel(Names.Serving) == "true");
-        if (!isOpen || !_world.Members.HasQuorum())
-            return;
-
-        string[] claims = ServingClaims();
-        Assert.Equal(_acknowledged, claims.Max(claim => _lastWriteByClaim.GetValueOrDefault(claim)));
-        _acknowledged++;
-        foreach (string claim in claims)
-            _lastWriteByClaim[claim] = _acknowledged;
+        if (OfferedVolumes(_clusterId).Length > 0)
+            _world.Change(cluster => cluster.Spec.Storage.ResumeFrom = _clusterId);
+        if (_isInstalled)
+            await OperateAsync();
+        _clusterId = _world.Cluster?.Status.ClusterId ?? _clusterId;
+        _backups.RunJobs();
+        CollectGarbage<V1Job>(_world.Api.Remove<V1Job>);
+        CollectGarbage<V1Service>(_world.Api.Remove<V1Service>);
+        CollectGarbage<V1PodDisruptionBudget>(_world.Api.Remove<V1PodDisruptionBudget>);
+        _world.Kubelet.Tick();
+        CollectGarbage<V1Pod>(_world.Api.MarkDeleted<V1Pod>);
+        _world.Members.Tick();
+        _keys.Tick();
+        _world.Clock.Advance(TimeSpan.FromSeconds(2));
     }
 
-    private string[] ServingClaims() =>
-    [
-        .. _world.Members.Members.Select(SimulatedMembers.HostOf).Where(_world.Members.IsUp)
-            .Select(member => _world.ClaimOf(member)!.Uid()),
-    ];
+    private async Task OperateAsync()
+    {
+        _world.Fate.Law = JudgeRetention;
+        await _backups.StepAsync(1);
+        _world.Fate.Law = call =>
+        {
+            // The laws assume that the finalizer stays until the cluster is deleted.
+            if (_world.Deletions is null || call.What != "update V1KvCluster")
+                _world.Laws.Judge(call);
+        };
+        await _world.PassAsync();
+    }
+
+    /// <summary>The operator may delete only the current cluster's own snapshots, and never the last one.</summary>
+    private void JudgeRetention(Call call)
+    {
+        if (call is not { What: "delete V1KvSnapshot", Before: V1KvSnapshot expired })
+            return;
+        Assert.Equal(_world.Cluster!.Uid(), expired.GetAnnotation(Names.ClusterUid));
+        Assert.Contains(_backups.Snapshots, other => other.Uid() != expired.Uid() && SnapshotReport.IsGood(other));
+        _unwanted.Add(SnapshotSite.Of(expired).Url);
+    }
+
+    private void CollectGarbage<TEntity>(Action<string> delete)
+        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+    {
+        HashSet<string> alive = [.. _world.Api.All<IKubernetesObject<V1ObjectMeta>>().Select(each => each.Uid())];
+        foreach (TEntity entity in _world.Api.All<TEntity>())
+        {
+            if (entity.OwnerReferences() is [var owner] && !alive.Contains(owner.Uid))
+                delete(entity.Name());
+        }
+    }
 }

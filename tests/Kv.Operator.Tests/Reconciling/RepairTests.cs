@@ -1,6 +1,8 @@
 using Kv.Kubernetes;
 using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Members;
+using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -82,6 +84,37 @@ public sealed class RepairTests
         await harness.SettleAsync();
 
         Assert.Contains("block node drains", harness.Cluster!.Status.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_learner_that_never_started_loses_only_its_empty_volume_and_only_after_its_removal()
+    {
+        using var harness = new Harness();
+        harness.Kubelet.Troubles["demo-2"] = PodTrouble.ImageMissing;
+        await harness.RunAsync(minutes: 29);
+        Assert.Null(harness.ClaimOf("demo-2")!.GetAnnotation(Names.InitializedFor));
+        Assert.False(harness.Members.IsVoter("demo-2"));
+
+        await harness.SettleAsync(); // WorldLaws rejects deleting the volume of a listed member.
+
+        Assert.Equal(
+            ["data-demo-0", "data-demo-1", "data-demo-3"],
+            harness.Api.All<V1PersistentVolumeClaim>().Select(claim => claim.Name()));
+    }
+
+    [Fact]
+    public async Task A_cluster_is_not_ready_while_a_member_answers_from_an_unready_pod()
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        var endpoint = new MemberEndpoint("demo-1", new Uri("http://demo-1"), "demo-1");
+        harness.Members.Impostors["demo-1"] = (await harness.Members.AskAsync(endpoint, CancellationToken.None))!;
+
+        Crash(harness, "istio-proxy", "Error", "", restarts: 1);
+        await harness.RunAsync(minutes: 1);
+
+        V1Condition ready = harness.Cluster!.Status.Conditions!.Single(each => each.Type == "Ready");
+        Assert.Matches("^False .*demo-1 to become ready.*istio-proxy", $"{ready.Status} {ready.Message}");
     }
 
     private static void Crash(Harness harness, string container, string reason, string message, int restarts)

@@ -1,4 +1,5 @@
 using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
 using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -68,6 +69,23 @@ public sealed class StorageChangeTests
         await harness.SettleAsync();
 
         Assert.Equal(right, harness.ClaimOf("demo-0")!.Spec.StorageClassName);
+    }
+
+    [Fact]
+    public async Task An_adopting_cluster_can_correct_its_storage_class()
+    {
+        using var harness = new Harness(1);
+        harness.Members.BeginWithEtcd(3);
+        var source = new EtcdSource { Endpoints = ["http://etcd-0.etcd:2379"], Finalize = true };
+        harness.Change(cluster => cluster.Spec.Bootstrap = new BootstrapSpec { FromEtcd = source });
+        harness.Change(cluster => cluster.Spec.Storage.StorageClassName = "typo");
+        harness.Kubelet.Troubles["demo-0"] = PodTrouble.Unschedulable;
+        await harness.RunAsync(minutes: 2);
+
+        harness.Change(cluster => cluster.Spec.Storage.StorageClassName = "fast");
+        await harness.SettleAsync(stepsMax: 100);
+
+        Assert.Equal("fast", Assert.Single(harness.Api.All<V1PersistentVolumeClaim>()).Spec.StorageClassName);
     }
 
     private static async Task<Harness> GrowingAsync()

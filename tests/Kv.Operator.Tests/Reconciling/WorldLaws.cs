@@ -57,7 +57,8 @@ public sealed class WorldLaws(MemoryApi api, SimulatedMembers members, string cl
         bool isForeign = call.Before is IKubernetesObject<V1ObjectMeta> there and not V1KvCluster && !IsOurs(there) &&
             !call.What.StartsWith("create", StringComparison.Ordinal);
         bool isResumed = call is { Before: V1PersistentVolumeClaim old, After: V1PersistentVolumeClaim taken } &&
-            IsOurs(taken) && old.GetLabel(Names.Retained) == "true" && old.GetAnnotation(Names.Fenced) is null;
+            IsOurs(taken) && old.GetAnnotation(Names.ClusterUid) is not null &&
+            old.GetAnnotation(Names.Removed) is null && old.GetAnnotation(Names.Fenced) is null;
         Demand(!isForeign || isResumed, $"{call.What} of what is not ours");
     }
 

@@ -1,35 +1,50 @@
+using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Members;
+using Kv.Operator.Tests.RealNodes;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-[Collection(PatientCollection.Name)]
-public sealed class ResumeScenarios(ScenarioSite site)
+public sealed class ResumeScenarios : RealNodeTest
 {
-    private static DateTime Deadline => DateTime.UtcNow + ScenarioCluster.Patience;
-
     [Fact]
-    public async Task A_cluster_that_is_deleted_and_applied_again_has_its_data()
+    public async Task A_cluster_that_is_deleted_and_applied_again_serves_its_data_to_clients_with_old_certificates()
     {
-        site.Operator.Start();
-        string name = site.NextName("again");
         var key = ByteString.CopyFromUtf8("kept");
+        MemberTrust trust;
         string? id;
-        await using (ScenarioCluster first = await ScenarioCluster.CreateNamedAsync(
-            site, name, spec => spec.Storage.Retention.WhenDeleted = VolumeRetention.Retain))
+        await using (ScenarioCluster first = await ApplyAsync(VolumeRetention.Retain))
         {
-            id = (await first.UntilReadyAsync()).Status.ClusterId;
-            await KvOf(first).PutAsync(new PutRequest { Key = key, Value = key }, deadline: Deadline);
+            id = (await first.UntilAsync("be ready", ScenarioCluster.IsReady)).Status.ClusterId;
+            V1Secret? secret = await Site.Client.GetAsync<V1Secret>("again-user-tls", Site.Space);
+            string Text(string name) => Encoding.UTF8.GetString(secret!.Data![name]);
+            first.Trust = trust = new MemberTrust(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
+            await first.AskAsync(
+                member => new KV.KVClient(member).PutAsync(new PutRequest { Key = key, Value = key }),
+                ScenarioCluster.Patience);
         }
 
-        await site.Kubectl.RunAsync(["delete", "kvc", name, "--namespace", site.Space, "--ignore-not-found"]);
-        await using ScenarioCluster second = await ScenarioCluster.CreateNamedAsync(site, name, _ => { });
+        await using (ScenarioCluster second = await ApplyAsync(VolumeRetention.Delete))
+        {
+            second.Trust = trust;
+            Assert.Equal(id, (await second.UntilReadyAsync()).Status.ClusterId);
+            RangeResponse read = await second.AskAsync(
+                member => new KV.KVClient(member).RangeAsync(new RangeRequest { Key = key }), ScenarioCluster.Patience);
+            Assert.Equal(key, Assert.Single(read.Kvs).Value);
+        }
 
-        Assert.Equal(id, (await second.UntilReadyAsync()).Status.ClusterId);
-        RangeResponse read = await KvOf(second).RangeAsync(new RangeRequest { Key = key }, deadline: Deadline);
-        Assert.Equal(key, Assert.Single(read.Kvs).Value);
+        await UntilAsync(
+            "the CA to be deleted with the volumes",
+            async () => await Site.Client.GetAsync<V1Secret>("again-ca", Site.Space) is null);
     }
 
-    private static KV.KVClient KvOf(ScenarioCluster cluster) => new(cluster.Channels.For(cluster.Serving()[0]));
+    private Task<ScenarioCluster> ApplyAsync(VolumeRetention whenDeleted) =>
+        ScenarioCluster.CreateNamedAsync(Site, "again", spec =>
+        {
+            spec.Storage.Retention.WhenDeleted = whenDeleted;
+            spec.Tls = new TlsSpec { Client = new() { RequireClientCertificate = true }, Peer = new() };
+        });
 }

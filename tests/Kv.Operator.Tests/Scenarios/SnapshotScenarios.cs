@@ -43,8 +43,7 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
         Assert.Equal([file, file + ".label"], Directory.EnumerateFiles(Path.GetDirectoryName(file)!).Order());
         output.WriteLine(await load.MustHoldAsync());
 
-        await DeleteSnapshotAsync("to-claim");
-        Assert.False(File.Exists(file));
+        await DeleteSnapshotAsync("to-claim", () => File.Exists(file));
     }
 
     /// <summary>By its name, as long as its object is there; by its place, which is all that is left after a disaster.
@@ -79,8 +78,7 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
         }
 
         Assert.Single(store.Objects);
-        await DeleteSnapshotAsync("to-s3");
-        Assert.Empty(store.Objects);
+        await DeleteSnapshotAsync("to-s3", () => store.Objects.Any());
     }
 
     public ValueTask DisposeAsync() => site.ReportIfFailedAsync();
@@ -142,16 +140,16 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
             },
         });
 
-    private async Task DeleteSnapshotAsync(string name)
+    private async Task DeleteSnapshotAsync(string name, Func<bool> hasFile)
     {
         await site.Client.DeleteAsync<V1KvSnapshot>(name, site.Space);
         long start = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(Look);
-        while (await site.Client.GetAsync<V1KvSnapshot>(name, site.Space) is { } left)
+        while (hasFile() || await site.Client.GetAsync<V1KvSnapshot>(name, site.Space) is not null)
         {
             Assert.True(
                 TimeProvider.System.GetElapsedTime(start) < Patience,
-                $"{name} is still there: {KubernetesJson.Serialize(left)}\n{site.Log}");
+                $"{name} or its file is still there.\n{site.Log}");
             await timer.WaitForNextTickAsync();
         }
     }

@@ -31,6 +31,16 @@ internal sealed class SnapshotHarness : IDisposable
         (_snapshots, _schedules) = Reconcilers();
     }
 
+    /// <summary>Adds snapshots to the world of a cluster.</summary>
+    public SnapshotHarness(Harness world)
+    {
+        (Api, Fate, Clock) = (world.Api, world.Fate, world.Clock);
+        (_snapshots, _schedules) = Reconcilers();
+    }
+
+    /// <summary>Null while the operator uses finalizers.</summary>
+    public WatchedDeletions? Deletions { get; private set; }
+
     public Fate Fate { get; } = new();
 
     public ManualTime Clock { get; } = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
@@ -85,11 +95,20 @@ internal sealed class SnapshotHarness : IDisposable
     public static SnapshotDestination ToS3() =>
         new() { S3 = new S3Destination { Bucket = "bucket", CredentialsSecret = "access" } };
 
+    /// <summary>Replaces the operator with a new process that watches for deletions.</summary>
+    public void StartWatching()
+    {
+        Deletions = new WatchedDeletions(Api, new Listener(Events), Clock);
+        (_snapshots, _schedules) = Reconcilers();
+    }
+
     /// <summary>Passes of the operator and turns of the world.</summary>
     public async Task StepAsync(int count = 12)
     {
         for (int step = 0; step < count; step++)
         {
+            if (Deletions is not null)
+                await PassAsync(Deletions.StepAsync);
             await PassAsync(() => _schedules.ReconcileAsync("default", "demo", CancellationToken.None));
             foreach (V1KvSnapshot snapshot in Snapshots)
                 await PassAsync(() => _snapshots.ReconcileAsync("default", snapshot.Name(), CancellationToken.None));
@@ -129,11 +148,11 @@ internal sealed class SnapshotHarness : IDisposable
     private (SnapshotReconciler Snapshots, ScheduleReconciler Schedules) Reconcilers()
     {
         var events = new Listener(Events);
-        return (new SnapshotReconciler(Api, events, new OperatorDefaults(), Clock),
+        return (new SnapshotReconciler(Api, events, new OperatorDefaults(), Clock) { Deletions = Deletions?.Watch },
             new ScheduleReconciler(Api, events, Clock));
     }
 
-    private void RunJobs()
+    public void RunJobs()
     {
         foreach (V1Job job in Api.All<V1Job>())
         {

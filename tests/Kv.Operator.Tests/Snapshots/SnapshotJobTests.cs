@@ -38,6 +38,24 @@ public sealed class SnapshotJobTests : IDisposable
         Assert.Equal((requests, limits), Resources());
     }
 
+    [Theory]
+    [InlineData("ca.crt", "Done")]
+    [InlineData("ca.crt accessKeyId", "Pending")]
+    public async Task With_workload_identity_the_Secret_holds_only_the_CA(string keys, string phase)
+    {
+        using var world = new SnapshotHarness();
+        world.AddSecret();
+        world.Api.Change<V1Secret>(
+            "access", secret => secret.Data = keys.Split(' ').ToDictionary(key => key, _ => new byte[1]));
+        world.AddSnapshot(SnapshotHarness.ToS3());
+        await world.StepAsync();
+
+        Assert.Equal(phase, world.Only.Status.Phase);
+        Assert.DoesNotContain(
+            world.Api.All<V1Job>().SelectMany(job => job.Spec.Template.Spec!.Containers![0].Env!),
+            variable => variable.ValueFrom?.SecretKeyRef is { Optional: not true });
+    }
+
     [Fact]
     public async Task If_small_requests_are_rejected_the_job_gets_the_resources_of_a_member()
     {

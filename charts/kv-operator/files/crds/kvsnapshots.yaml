@@ -110,7 +110,7 @@ spec:
                         maxLength: 63
                         pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                       credentialsSecret:
-                        description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
+                        description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
                         type: string
                         minLength: 1
                         maxLength: 253

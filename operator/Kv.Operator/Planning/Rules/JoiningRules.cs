@@ -11,6 +11,12 @@ public static class JoiningRules
         MemberScene? member = scene.Members.FirstOrDefault(member => member.Record.Phase == MemberPhase.Joining);
         if (member is null)
             return null;
+        if (scene.IsAdopting && member is { IsVoter: false, Volume: { } volume } &&
+            VolumeRules.HasWrongClass(scene, volume))
+        {
+            return GiveUp(member, "The storage class was changed before it joined.");
+        }
+
         if (member.Entry is null)
             return BeforeAdding(scene, member);
 
@@ -49,6 +55,13 @@ public static class JoiningRules
 
         return null;
     }
+
+    /// <summary>A member can answer the operator while its pod is unready, but then the client Service omits it.
+    /// </summary>
+    public static ClusterAction? AwaitReadiness(Scene scene) =>
+        scene.Ready.FirstOrDefault(member => member.Pod is { ReadySince: null }) is { } member
+            ? scene.Wait($"pod {member.Name} to become ready and join the client Service{member.TroubleSuffix}")
+            : null;
 
     /// <summary>What is left to say when a member could not get further and nothing was found to put right.</summary>
     public static ClusterAction? AwaitCalm(Scene scene)
@@ -158,15 +171,17 @@ public static class JoiningRules
         if (member.Answer is not { } answer || !IsOfThisCluster(scene, member, answer))
         {
             // Already a voter, if one that is missing: repair must be able to get at it.
-            return new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, "It joined as a voter.");
+            return Finish(member);
         }
 
         // A promotion is over when every member knows of it: one that does not acts on the old configuration.
         if (answer.IsLearner || !scene.DoViewsAgree)
             return null;
-        return (ClusterAction?)Mark(scene, member)
-            ?? new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, "It joined as a voter.");
+        return (ClusterAction?)Mark(scene, member) ?? Finish(member);
     }
+
+    private static ClusterAction.EnterPhase Finish(MemberScene member) =>
+        new(member.Name, MemberPhase.Ready, "It joined as a voter.") { IsEndOfJoining = true };
 
     private static ClusterAction.MarkVolume? Mark(Scene scene, MemberScene member) =>
         member.Volume!.MarkedFor == 0

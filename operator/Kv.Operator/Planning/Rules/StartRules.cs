@@ -5,7 +5,9 @@ namespace Kv.Operator.Planning.Rules;
 public static class StartRules
 {
     public static ClusterAction? TakeInHand(Scene scene) =>
-        scene.Found.HasFinalizer ? null : new ClusterAction.TakeInHand("Adding the finalizer to the new cluster.");
+        scene.Found.HasFinalizer || !scene.Wanted.NeedsFinalizer
+            ? null
+            : new ClusterAction.TakeInHand("Adding the finalizer to the new cluster.");
 
     /// <summary>Another owner's objects are never taken over, overwritten or deleted.</summary>
     public static ClusterAction? RefuseForeignObjects(Scene scene)

@@ -108,12 +108,17 @@ public static class VolumeRules
     internal static ClusterAction? CorrectClass(Scene scene, MemberScene seed)
     {
         VolumeFound volume = seed.Volume!;
-        string? wanted = scene.Wanted.StorageClass;
-        string? requested = volume.RequestedClass ?? (wanted is null ? null : volume.StorageClass);
-        return requested != wanted && volume.MarkedFor == 0 && seed.IsIdle
+        return HasWrongClass(scene, volume) && volume.MarkedFor == 0 && seed.IsIdle
             ? new ClusterAction.DeleteVolume(
                 seed.Name, volume.Uid, volume.Version, "The storage class was changed before the cluster formed.")
             : null;
+    }
+
+    internal static bool HasWrongClass(Scene scene, VolumeFound volume)
+    {
+        string? wanted = scene.Wanted.StorageClass;
+        string? requested = volume.RequestedClass ?? (wanted is null ? null : volume.StorageClass);
+        return requested != wanted;
     }
 
     /// <summary>A pod that is younger than the pending resize has already remounted the volume.</summary>

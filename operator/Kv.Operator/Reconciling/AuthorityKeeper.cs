@@ -1,0 +1,68 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>Makes a cluster's CA last as long as its data, so that clients' certificates still work after a resume.
+/// The claims become additional owners of the CA's Secret, and Kubernetes deletes it only with its last owner.
+/// </summary>
+internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects objects)
+{
+    private const string MemoryKey = "authority owners";
+
+    public async Task KeepAsync(ClusterLayout layout, ClusterMemory memory, CancellationToken stop)
+    {
+        if (layout.Spec.Tls is not
+            ({ Client.Issuer: CertificateIssuer.Operator } or { Peer.Issuer: CertificateIssuer.Operator }))
+        {
+            return;
+        }
+
+        V1PersistentVolumeClaim[] claims =
+        [
+            .. (await objects.VolumesOfAsync(layout.Namespace, layout.Name, stop))
+                .Where(claim => claim.DeletionTimestamp() is null).OrderBy(claim => claim.Name()),
+        ];
+
+        // A rotation rewrites the Secret without these owners, and new certificates may mean a new Secret.
+        KvClusterStatus? status = layout.Cluster.Status;
+        string state = $"{status?.AuthorityRotation} {status?.CertificatesExpireAt} " +
+            string.Join(' ', claims.Select(claim => claim.Uid()));
+        if (claims.Length == 0 || memory.Applied.GetValueOrDefault(MemoryKey) == state)
+            return;
+        try
+        {
+            V1Secret? found = await client.ModifyAsync<V1Secret>(
+                layout.AuthoritySecret, layout.Namespace, secret => SetOwners(secret, layout, claims), stop);
+            if (found is not null)
+                memory.Applied[MemoryKey] = state;
+        }
+        catch (KubernetesException refused) when (!refused.IsConflict)
+        {
+            // A policy or a broken webhook must not stop repairs. At worst, a resumed cluster gets a new CA.
+            if (refused.IsForbidden)
+                memory.Applied[MemoryKey] = state;
+        }
+    }
+
+    private static bool SetOwners(V1Secret secret, ClusterLayout layout, V1PersistentVolumeClaim[] claims)
+    {
+        bool isOurs = secret.GetAnnotation(Names.ClusterUid) == layout.Uid;
+        int owners = claims.Count(claim => secret.IsOwnedBy(claim));
+        if (owners == (isOurs ? claims.Length : 0))
+            return false;
+
+        secret.SetAnnotation(Names.ClusterUid, layout.Uid);
+        secret.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference(), .. claims.Select(ReferenceTo)];
+
+        // The deleted KvCluster's rotation request is usually not in the manifest. Its absence is no new request.
+        if (!isOurs)
+            secret.SetAnnotation(Names.RotateAuthority, layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "");
+        return true;
+    }
+
+    private static V1OwnerReference ReferenceTo(V1PersistentVolumeClaim claim) =>
+        new() { ApiVersion = "v1", Kind = "PersistentVolumeClaim", Name = claim.Name(), Uid = claim.Uid() };
+}

@@ -1,0 +1,60 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+using Kv.Operator.Snapshots;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>Stops the pods of a KvCluster that no longer exists, and retains or deletes its claims. It need not wait
+/// between the two, because Kubernetes keeps a deleted claim until its pod has ended.</summary>
+internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents events)
+{
+    private readonly LiveObjects _live = new(client);
+
+    /// <param name="reasonToKeep">Null to delete the claims.</param>
+    /// <returns>Whether only retained claims are left.</returns>
+    public async Task<bool> AdvanceAsync(ClusterLayout layout, string? reasonToKeep, CancellationToken stop)
+    {
+        bool IsOurs(IKubernetesObject<V1ObjectMeta> part) => part.GetAnnotation(Names.ClusterUid) == layout.Uid;
+        V1Pod[] pods = [.. (await _live.PodsOfAsync(layout.Namespace, layout.Name, stop)).Where(IsOurs)];
+        foreach (V1Pod pod in pods.Where(pod => pod.DeletionTimestamp() is null))
+            await client.DeleteAsync(pod, stop);
+
+        V1PersistentVolumeClaim[] claims =
+        [
+            .. (await _live.VolumesOfAsync(layout.Namespace, layout.Name, stop))
+                .Where(claim => IsOurs(claim) && claim.GetLabel(Names.Retained) != "true"),
+        ];
+        foreach (V1PersistentVolumeClaim claim in claims.Where(claim => claim.DeletionTimestamp() is null))
+            Publish(layout, await ReleaseAsync(layout, claim, reasonToKeep, stop));
+        if (pods.Length + claims.Length > 0)
+            return false;
+        Publish(layout, new ClusterAction.LetGo("The cluster was deleted. Cleanup is complete."));
+        return true;
+    }
+
+    private async Task<ClusterAction> ReleaseAsync(
+        ClusterLayout layout, V1PersistentVolumeClaim claim, string? reasonToKeep, CancellationToken stop)
+    {
+        ClusterRecord record = StatusRecord.Read(layout.Cluster.Status ?? new KvClusterStatus());
+        VolumeFound volume = FoundReader.Read(claim, claim.GetLabel(Names.Member) ?? claim.Name(), layout.Uid);
+        if (volume.HoldsOtherThan(record.ClusterId))
+            reasonToKeep ??= "it holds another cluster's data";
+        if (reasonToKeep is null)
+        {
+            await client.DeleteAsync<V1PersistentVolumeClaim>(
+                claim.Name(), layout.Namespace, ClusterHands.Exactly(volume.Uid, volume.Version), stop);
+            return new ClusterAction.DeleteVolume(
+                volume.Member, volume.Uid, volume.Version, "The cluster was deleted.");
+        }
+
+        ClusterHands.Retain(layout, record, claim);
+        await client.UpdateAsync(claim, stop);
+        return new ClusterAction.RetainVolume(volume.Member, volume.Uid, $"It is kept because {reasonToKeep}.");
+    }
+
+    private void Publish(ClusterLayout layout, ClusterAction action) =>
+        events.Publish(layout.Cluster, isWarning: false, EventReasons.Of(action), EventText.Of(action));
+}

@@ -1,0 +1,135 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>Deletes the file of a KvSnapshot that no longer exists. The Job has no owner and carries the KvSnapshot in
+/// an annotation, so a restarted operator can report on it and retry it.</summary>
+public sealed class SnapshotCleanup(
+    IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
+{
+    /// <summary>On these Jobs: a label with the value "true", and an annotation with the KvSnapshot as JSON.</summary>
+    private const string DeletedSnapshot = "kvoperator.io/deleted-snapshot";
+
+    private const int JobTtlSeconds = 86_400;
+
+    private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan BetweenJobs = TimeSpan.FromMinutes(10);
+
+    private readonly SnapshotObstacles _obstacles = new(client);
+    private readonly JobRunner _jobs = new(client, clock);
+
+    /// <returns>When to check the Job again; null if it is finished or is of another kind.</returns>
+    public async Task<TimeSpan?> FollowAsync(V1Job job, CancellationToken stop)
+    {
+        if (job.DeletionTimestamp() is not null || SnapshotOf(job) is not { } snapshot)
+            return null;
+        string location = SnapshotSite.Of(snapshot).Location;
+        string advice = $"To keep the file {location}, delete the Job {job.Name()}.";
+        JobAnswer answer = await _jobs.ReadAsync(job, stop);
+        if (answer.HasSucceeded || SnapshotJob.IsComplete(job))
+        {
+            events.Publish(snapshot, isWarning: false, "SnapshotDeleted", $"The snapshot was deleted: {location}");
+        }
+        else if (SnapshotJob.FailureOf(job) is { } failed)
+        {
+            events.Publish(snapshot, isWarning: true, "DeletionFailed",
+                $"The snapshot could not be deleted: {answer.Trouble ?? failed.Message}. " +
+                $"The operator will retry. {advice}");
+            TimeSpan? wait = job.CreationTimestamp() + BetweenJobs - clock.GetUtcNow().UtcDateTime;
+            if (wait > TimeSpan.Zero)
+                return wait;
+
+            // The names alternate, so that the next Job exists before this one is deleted.
+            string first = SnapshotNames.DeleteJobOf(snapshot);
+            await CreateJobAsync(snapshot, job.Name() == first ? $"{first}-2" : first, stop);
+        }
+        else
+        {
+            await _jobs.RetryAsync(answer, stop);
+            if (answer.Trouble is { } trouble)
+            {
+                events.Publish(snapshot, isWarning: true, "DeletionBlocked",
+                    $"The snapshot file cannot be deleted. {SnapshotReport.Troubled(job, trouble)}. {advice}");
+            }
+
+            return Recheck;
+        }
+
+        await client.DeleteAsync(job, "Background", stop);
+        return null;
+    }
+
+    /// <param name="reasonToKeep">Null if the deletion was aimed at this KvSnapshot itself.</param>
+    /// <returns>False while the Job that takes the snapshot may still write the file.</returns>
+    internal async Task<bool> StartAsync(V1KvSnapshot snapshot, string? reasonToKeep, CancellationToken stop)
+    {
+        reasonToKeep ??= SnapshotRemoval.FindOtherDeleter(snapshot, await ClusterOfAsync(snapshot, stop));
+        if (reasonToKeep is not null)
+        {
+            events.Publish(snapshot, isWarning: false, "SnapshotRetained",
+                $"The file {SnapshotSite.Of(snapshot).Location} is kept because {reasonToKeep}.");
+            return true;
+        }
+
+        if (!SnapshotReport.IsOver(snapshot))
+        {
+            string taking = SnapshotNames.TakeJobOf(snapshot);
+            var withPods = new V1DeleteOptions { PropagationPolicy = "Background" };
+            await client.DeleteAsync<V1Job>(taking, snapshot.Namespace(), withPods, stop);
+            if (await client.ListAsync<V1Pod>(snapshot.Namespace(), $"{SnapshotNames.JobLabel}={taking}", stop) is
+                { Count: > 0 })
+            {
+                return false;
+            }
+        }
+
+        await CreateJobAsync(snapshot, SnapshotNames.DeleteJobOf(snapshot), stop);
+        return true;
+    }
+
+    /// <summary>Finds a Job that is still deleting an earlier file at this snapshot's location.</summary>
+    internal async Task<V1Job?> FindJobAtAsync(V1KvSnapshot snapshot, CancellationToken stop)
+    {
+        static (string?, string?, string) PlaceOf(V1KvSnapshot each) =>
+            (SnapshotSite.Of(each).Claim, each.Spec.Destination.S3?.Endpoint, SnapshotSite.Of(each).Url);
+        IList<V1Job> jobs = await client.ListAsync<V1Job>(snapshot.Namespace(), $"{DeletedSnapshot}=true", stop);
+        return jobs.FirstOrDefault(job => SnapshotOf(job) is { } old && PlaceOf(old) == PlaceOf(snapshot));
+    }
+
+    private async Task CreateJobAsync(V1KvSnapshot snapshot, string name, CancellationToken stop)
+    {
+        if (await _obstacles.FindAtPlaceAsync(snapshot, stop) is { Reason: "ClaimMissing" })
+            return; // The file was deleted with its volume.
+
+        var layout = new ClusterLayout(await ClusterOfAsync(snapshot, stop) ?? new V1KvCluster(), defaults);
+        V1Job job = SnapshotJob.Delete(snapshot, layout);
+        job.Metadata.Name = name;
+        job.Metadata.OwnerReferences = null;
+        job.SetLabel(SnapshotNames.JobLabel, name);
+        job.SetLabel(DeletedSnapshot, "true");
+        job.SetAnnotation(DeletedSnapshot, KubernetesJson.Serialize(new V1KvSnapshot
+        {
+            Metadata = new V1ObjectMeta { Name = snapshot.Name(), Uid = snapshot.Uid() },
+            Spec = snapshot.Spec,
+        }));
+        job.Spec.Template.Metadata!.Labels![SnapshotNames.JobLabel] = name;
+        job.Spec.TtlSecondsAfterFinished = JobTtlSeconds;
+        await _jobs.StartAsync(job, snapshot, layout, stop);
+    }
+
+    private Task<V1KvCluster?> ClusterOfAsync(V1KvSnapshot snapshot, CancellationToken stop) =>
+        client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), stop);
+
+    private static V1KvSnapshot? SnapshotOf(V1Job job)
+    {
+        if (job.GetAnnotation(DeletedSnapshot) is not { } json)
+            return null;
+        var snapshot = KubernetesJson.Deserialize<V1KvSnapshot>(json);
+        snapshot.Metadata.NamespaceProperty = job.Namespace(); // An annotation must not reach into other namespaces.
+        return snapshot;
+    }
+}
