@@ -25,7 +25,8 @@ public sealed class EventReasonTests
 
         Assert.Equal(
             ["Join", "LatchCluster", "Join", "AddLearner", "Promote", "Join", "AddLearner", "Promote"],
-            harness.Events.Select(each => each.Split(' ')[1]).Where(reason => reason != EventReasons.Open));
+            harness.Events.Select(each => each.Split(' '))
+                .Where(words => words[0] == "Normal").Select(words => words[1]));
     }
 
     [Fact]

@@ -285,5 +285,8 @@ public sealed class Harness : IDisposable
     {
         public void Publish(V1KvCluster cluster, bool isWarning, string reason, string message) =>
             heard.Add($"{(isWarning ? "Warning" : "Normal")} {reason} {message}");
+
+        public void LogStep(V1KvCluster cluster, string reason, string message) =>
+            heard.Add($"Logged {reason} {message}");
     }
 }

@@ -29,7 +29,7 @@ public sealed class LifecycleTests : IDisposable
 
     public LifecycleTests()
     {
-        _backups = new SnapshotHarness(_world);
+        _backups = new SnapshotHarness(_world) { MayCollide = true };
         _keys = new SimulatedKeys(_world, _backups);
         _backups.AddSecret();
         WatchedDeletions.Define(_world.Api);
@@ -78,7 +78,7 @@ public sealed class LifecycleTests : IDisposable
                 _world.Change(cluster => cluster.Spec.Storage.Size = $"{2 + change}Gi");
                 break;
             case 3:
-                _world.Change(cluster => cluster.Spec.Image = $"good:3.7.{change}");
+                _world.Change(cluster => cluster.Spec.Image = $"good:3.7.{2 + change}"); // 3.7.1 is no upgrade
                 break;
             case 4:
                 Install();
@@ -116,6 +116,9 @@ public sealed class LifecycleTests : IDisposable
                 AddSnapshot(name, (SnapshotDeletion)random.Next(2));
                 break;
             case 1:
+                // An upgrade that began without a destination continues without a snapshot.
+                if (_world.Cluster!.Spec is { Image: not null, Snapshots: null })
+                    _world.Change(cluster => cluster.Spec.Upgrade = new UpgradeSpec { SnapshotBefore = false });
                 _world.Change(cluster => cluster.Spec.Snapshots = new SnapshotScheduleSpec
                 {
                     Schedule = "* * * * *",

@@ -60,6 +60,10 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>Whether Jobs come to their end.</summary>
     public bool DoJobsFail { get; set; }
 
+    /// <summary>If set, another snapshot's file at the location fails the Job, as in kv-node, instead of the test.
+    /// </summary>
+    public bool MayCollide { get; init; }
+
     /// <summary>If set, Jobs get no pod.</summary>
     public bool AreJobsStuck { get; set; }
 
@@ -167,14 +171,17 @@ internal sealed class SnapshotHarness : IDisposable
         IList<string> args = job.Spec.Template.Spec!.Containers![0].Args!;
         string owner = ValueOf(args, "--owner");
         string message = "";
-        if (DoJobsFail)
+        bool isOccupied = MayCollide && args[1] == "take" &&
+            Kept.GetValueOrDefault(ValueOf(args, "--to"), owner) != owner;
+        bool fails = DoJobsFail || isOccupied;
+        if (fails)
             message = """{"error":"the disk is on fire"}""";
         else if (args[1] == "take")
             message = Take(ValueOf(args, "--to"), owner);
         else if (Kept.GetValueOrDefault(ValueOf(args, "--at")) == owner)
             Kept.Remove(ValueOf(args, "--at"));
 
-        V1Pod pod = PodOf(job, message);
+        V1Pod pod = PodOf(job, message, fails);
         if (HasSidecar)
             pod.Status.ContainerStatuses!.Insert(0, new() { Name = "istio-proxy", State = new() { Running = new() } });
         Api.Add(pod);
@@ -182,7 +189,7 @@ internal sealed class SnapshotHarness : IDisposable
             return;
         Api.Change<V1Job>(job.Name(), done => done.Status = new V1JobStatus
         {
-            Conditions = [new V1JobCondition { Type = DoJobsFail ? "Failed" : "Complete", Status = "True" }],
+            Conditions = [new V1JobCondition { Type = fails ? "Failed" : "Complete", Status = "True" }],
         });
     }
 
@@ -193,7 +200,7 @@ internal sealed class SnapshotHarness : IDisposable
         return """{"revision":7,"size":512,"sha256":"ab","location":"x","verified":true}""";
     }
 
-    private V1Pod PodOf(V1Job job, string message) => new()
+    private static V1Pod PodOf(V1Job job, string message, bool fails) => new()
     {
         Metadata = new V1ObjectMeta
         {
@@ -213,7 +220,7 @@ internal sealed class SnapshotHarness : IDisposable
                     {
                         Terminated = new V1ContainerStateTerminated
                         {
-                            ExitCode = DoJobsFail ? 1 : 0, Message = message,
+                            ExitCode = fails ? 1 : 0, Message = message,
                         },
                     },
                 },

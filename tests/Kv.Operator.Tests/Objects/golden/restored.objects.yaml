@@ -254,11 +254,13 @@ spec:
         secretKeyRef:
           name: store
           key: accessKeyId
+          optional: true
     - name: AWS_SECRET_ACCESS_KEY
       valueFrom:
         secretKeyRef:
           name: store
           key: secretAccessKey
+          optional: true
     - name: AWS_SESSION_TOKEN
       valueFrom:
         secretKeyRef:
