@@ -79,6 +79,9 @@ public sealed class Harness : IDisposable
     /// <summary>All phases that were ever written.</summary>
     public HashSet<string> Phases { get; } = [];
 
+    /// <summary>Used from the operator's next start. Without it, the operator uses finalizers.</summary>
+    public DeletionWatch? Deletions { get; set; }
+
     public int Deaths { get; private set; }
 
     public V1KvCluster? Cluster => Api.All<V1KvCluster>().SingleOrDefault();
@@ -275,11 +278,15 @@ public sealed class Harness : IDisposable
         Clock)
     {
         Times = new PlanTimes(),
+        Deletions = Deletions,
     };
 
     private sealed class Listener(List<string> heard) : IClusterEvents
     {
         public void Publish(V1KvCluster cluster, bool isWarning, string reason, string message) =>
             heard.Add($"{(isWarning ? "Warning" : "Normal")} {reason} {message}");
+
+        public void LogStep(V1KvCluster cluster, string reason, string message) =>
+            heard.Add($"Logged {reason} {message}");
     }
 }

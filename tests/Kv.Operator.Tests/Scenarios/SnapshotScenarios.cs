@@ -44,8 +44,7 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, new FileInfo(file).UnixFileMode);
         output.WriteLine(await load.MustHoldAsync());
 
-        await DeleteSnapshotAsync("to-claim");
-        Assert.False(File.Exists(file));
+        await DeleteSnapshotAsync("to-claim", () => File.Exists(file));
     }
 
     /// <summary>By its name, as long as its object is there; by its place, which is all that is left after a disaster.
@@ -83,8 +82,7 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
         }
 
         Assert.Single(store.Objects);
-        await DeleteSnapshotAsync("to-s3");
-        Assert.Empty(store.Objects);
+        await DeleteSnapshotAsync("to-s3", () => store.Objects.Any());
     }
 
     [Fact]
@@ -97,7 +95,6 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
             "to-member", cluster.Name, new() { PersistentVolumeClaim = new() { ClaimName = $"data-{member}" } });
 
         await UntilRefusedAsync("to-member", $"is the data volume of the member {member}");
-        await DeleteSnapshotAsync("to-member");
     }
 
     public ValueTask DisposeAsync() => site.ReportIfFailedAsync();
@@ -169,16 +166,16 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
         Assert.Null(await site.Client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(refused), site.Space));
     }
 
-    private async Task DeleteSnapshotAsync(string name)
+    private async Task DeleteSnapshotAsync(string name, Func<bool> hasFile)
     {
         await site.Client.DeleteAsync<V1KvSnapshot>(name, site.Space);
         long start = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(Look);
-        while (await site.Client.GetAsync<V1KvSnapshot>(name, site.Space) is { } left)
+        while (hasFile() || await site.Client.GetAsync<V1KvSnapshot>(name, site.Space) is not null)
         {
             Assert.True(
                 TimeProvider.System.GetElapsedTime(start) < Patience,
-                $"{name} is still there: {KubernetesJson.Serialize(left)}\n{site.Log}");
+                $"{name} or its file is still there.\n{site.Log}");
             await timer.WaitForNextTickAsync();
         }
     }

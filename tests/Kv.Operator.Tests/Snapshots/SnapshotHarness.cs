@@ -31,6 +31,16 @@ internal sealed class SnapshotHarness : IDisposable
         (_snapshots, _schedules) = Reconcilers();
     }
 
+    /// <summary>Adds snapshots to the world of a cluster.</summary>
+    public SnapshotHarness(Harness world)
+    {
+        (Api, Fate, Clock) = (world.Api, world.Fate, world.Clock);
+        (_snapshots, _schedules) = Reconcilers();
+    }
+
+    /// <summary>Null while the operator uses finalizers.</summary>
+    public WatchedDeletions? Deletions { get; private set; }
+
     public Fate Fate { get; } = new();
 
     public ManualTime Clock { get; } = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
@@ -49,6 +59,10 @@ internal sealed class SnapshotHarness : IDisposable
 
     /// <summary>Whether Jobs come to their end.</summary>
     public bool DoJobsFail { get; set; }
+
+    /// <summary>If set, another snapshot's file at the location fails the Job, as in kv-node, instead of the test.
+    /// </summary>
+    public bool MayCollide { get; init; }
 
     /// <summary>If set, Jobs get no pod.</summary>
     public bool AreJobsStuck { get; set; }
@@ -85,11 +99,20 @@ internal sealed class SnapshotHarness : IDisposable
     public static SnapshotDestination ToS3() =>
         new() { S3 = new S3Destination { Bucket = "bucket", CredentialsSecret = "access" } };
 
+    /// <summary>Replaces the operator with a new process that watches for deletions.</summary>
+    public void StartWatching()
+    {
+        Deletions = new WatchedDeletions(Api, new Listener(Events), Clock);
+        (_snapshots, _schedules) = Reconcilers();
+    }
+
     /// <summary>Passes of the operator and turns of the world.</summary>
     public async Task StepAsync(int count = 12)
     {
         for (int step = 0; step < count; step++)
         {
+            if (Deletions is not null)
+                await PassAsync(Deletions.StepAsync);
             await PassAsync(() => _schedules.ReconcileAsync("default", "demo", CancellationToken.None));
             foreach (V1KvSnapshot snapshot in Snapshots)
                 await PassAsync(() => _snapshots.ReconcileAsync("default", snapshot.Name(), CancellationToken.None));
@@ -129,11 +152,11 @@ internal sealed class SnapshotHarness : IDisposable
     private (SnapshotReconciler Snapshots, ScheduleReconciler Schedules) Reconcilers()
     {
         var events = new Listener(Events);
-        return (new SnapshotReconciler(Api, events, new OperatorDefaults(), Clock),
+        return (new SnapshotReconciler(Api, events, new OperatorDefaults(), Clock) { Deletions = Deletions?.Watch },
             new ScheduleReconciler(Api, events, Clock));
     }
 
-    private void RunJobs()
+    public void RunJobs()
     {
         foreach (V1Job job in Api.All<V1Job>())
         {
@@ -148,14 +171,17 @@ internal sealed class SnapshotHarness : IDisposable
         IList<string> args = job.Spec.Template.Spec!.Containers![0].Args!;
         string owner = ValueOf(args, "--owner");
         string message = "";
-        if (DoJobsFail)
+        bool isOccupied = MayCollide && args[1] == "take" &&
+            Kept.GetValueOrDefault(ValueOf(args, "--to"), owner) != owner;
+        bool fails = DoJobsFail || isOccupied;
+        if (fails)
             message = """{"error":"the disk is on fire"}""";
         else if (args[1] == "take")
             message = Take(ValueOf(args, "--to"), owner);
         else if (Kept.GetValueOrDefault(ValueOf(args, "--at")) == owner)
             Kept.Remove(ValueOf(args, "--at"));
 
-        V1Pod pod = PodOf(job, message);
+        V1Pod pod = PodOf(job, message, fails);
         if (HasSidecar)
             pod.Status.ContainerStatuses!.Insert(0, new() { Name = "istio-proxy", State = new() { Running = new() } });
         Api.Add(pod);
@@ -163,7 +189,7 @@ internal sealed class SnapshotHarness : IDisposable
             return;
         Api.Change<V1Job>(job.Name(), done => done.Status = new V1JobStatus
         {
-            Conditions = [new V1JobCondition { Type = DoJobsFail ? "Failed" : "Complete", Status = "True" }],
+            Conditions = [new V1JobCondition { Type = fails ? "Failed" : "Complete", Status = "True" }],
         });
     }
 
@@ -174,7 +200,7 @@ internal sealed class SnapshotHarness : IDisposable
         return """{"revision":7,"size":512,"sha256":"ab","location":"x","verified":true}""";
     }
 
-    private V1Pod PodOf(V1Job job, string message) => new()
+    private static V1Pod PodOf(V1Job job, string message, bool fails) => new()
     {
         Metadata = new V1ObjectMeta
         {
@@ -194,7 +220,7 @@ internal sealed class SnapshotHarness : IDisposable
                     {
                         Terminated = new V1ContainerStateTerminated
                         {
-                            ExitCode = DoJobsFail ? 1 : 0, Message = message,
+                            ExitCode = fails ? 1 : 0, Message = message,
                         },
                     },
                 },
