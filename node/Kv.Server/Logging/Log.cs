@@ -98,6 +98,15 @@ internal static partial class Log
     [LoggerMessage(LogLevel.Information, "serving client traffic securely")]
     public static partial void ServingSecurely(ILogger log, string traffic, string address);
 
+    [LoggerMessage(LogLevel.Information, "notifying init daemon")]
+    public static partial void NotifyingInit(ILogger log);
+
+    [LoggerMessage(LogLevel.Information, "successfully notified init daemon")]
+    public static partial void NotifiedInit(ILogger log);
+
+    [LoggerMessage(LogLevel.Error, "failed to notify systemd for readiness")]
+    public static partial void FailedToNotifyInit(ILogger log, string socket, string error);
+
     [LoggerMessage(LogLevel.Information, "serving metrics")]
     public static partial void ServingMetrics(ILogger log, string address);
 

@@ -1,0 +1,82 @@
+using System.Collections;
+using Kv.Server.Configuration;
+using Kv.Server.Logging;
+using Kv.Storage;
+using Kv.Storage.Log;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Startup;
+
+/// <summary>Runs the process as a server: reads the configuration, opens the log and starts the node.</summary>
+internal static class ServerMain
+{
+    private const int ExitFailed = 1;
+    private const int ExitRefused = 2;
+
+    /// <param name="program">The program's name in messages.</param>
+    public static async Task<int> RunAsync(string program, string[] arguments)
+    {
+        switch (ConfigurationReader.Read(arguments, Sources(program)))
+        {
+            case ConfigurationOutcome.Print print:
+                Console.Out.Write(print.Output);
+                Console.Error.Write(print.Error);
+                return 0;
+            case ConfigurationOutcome.Refuse refusal:
+                Console.Error.Write(refusal.Error);
+                return ExitRefused;
+            case ConfigurationOutcome.Start start:
+                return await StartAsync(start, arguments);
+            default:
+                return ExitFailed;
+        }
+    }
+
+    private static async Task<int> StartAsync(ConfigurationOutcome.Start start, string[] arguments)
+    {
+        if (!NodeLog.TryOpen(start.Configuration.Log, TimeProvider.System, out NodeLog? lines, out string? fault))
+        {
+            Console.Error.WriteLine(fault);
+            return ExitFailed;
+        }
+
+        using (lines)
+        {
+            ILogger log = lines.CreateLogger("server");
+            Log.Running(log, arguments);
+            Notices.WriteTo(log, start.Notices);
+            return await RunAsync(start.Configuration, log, lines);
+        }
+    }
+
+    private static async Task<int> RunAsync(NodeConfiguration configuration, ILogger log, NodeLog lines)
+    {
+        try
+        {
+            using var node = new Node(configuration, log, Exit);
+            return await node.RunAsync();
+        }
+        catch (Exception fault) when (
+            fault is CorruptDataException or BootstrapException or IOException or UnauthorizedAccessException)
+        {
+            Log.FailedToStart(log, fault);
+            return ExitFailed;
+        }
+
+        void Exit(int code)
+        {
+            lines.Dispose();
+            Environment.Exit(code);
+        }
+    }
+
+    private static ConfigurationSources Sources(string program) => new(
+        Environment.GetEnvironmentVariables()
+            .Cast<DictionaryEntry>()
+            .ToDictionary(pair => (string)pair.Key, pair => pair.Value as string ?? "", StringComparer.Ordinal),
+        File.ReadAllText,
+        storage => LogReader.Exists(new RealDisk(), storage.Files.Log))
+    {
+        Program = program,
+    };
+}
