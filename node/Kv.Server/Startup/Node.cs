@@ -67,7 +67,6 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
 
     private async Task<int> OpenAndServeAsync()
     {
-        TellStart();
         var disk = new RealDisk(configuration.Storage.IsSyncSkipped);
         var lanes = new MemberLanes(OnFault);
         IUserTokens tokens = configuration.Auth.Jwt is { } jwt
@@ -154,14 +153,6 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
                 exit(ExitFailed);
         }
     }
-
-    private void TellStart() => Log.StartingServer(
-        log,
-        ProductText.ServerVersion,
-        ProductText.Runtime,
-        configuration.Member.Name,
-        configuration.Storage.DataDirectory,
-        configuration.Storage.DedicatedWalDirectory ?? "");
 
     private PosixSignalRegistration ExitOn(PosixSignal signal, int exitCode) =>
         PosixSignalRegistration.Create(signal, context => OnSignal(context, exitCode));
@@ -286,6 +277,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         Log.ReadyToServe(log);
         foreach (NodeUrl url in configuration.Member.ListenClientUrls)
             TellServing(url, plainToo: isShared);
+        Systemd.NotifyReady(log);
         return server;
     }
 
