@@ -14,7 +14,6 @@ internal static class AuthorityFile
         var anchors = new TrustAnchors(files[0].ReadCertificates());
         return anchors.Count > 0
             ? anchors
-            : throw new TlsFileException(
-                $"{files[0].Path}: failed to find any PEM data in the CA bundle");
+            : throw files[0].Lacks("failed to find any PEM data in the CA bundle");
     }
 }

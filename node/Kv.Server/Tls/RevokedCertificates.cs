@@ -1,7 +1,5 @@
 using System.Formats.Asn1;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 
 namespace Kv.Server.Tls;
 
@@ -33,7 +31,7 @@ internal sealed class RevokedCertificates
         var revoked = new RevokedCertificates();
         try
         {
-            foreach (byte[] list in ListsIn(files[0].Content))
+            foreach (byte[] list in ListsIn(files[0]))
                 revoked.Add(list);
         }
         catch (AsnContentException fault)
@@ -46,19 +44,13 @@ internal sealed class RevokedCertificates
 
     public bool Contains(X509Certificate2 certificate) => _serials.Contains(ToText(certificate.SerialNumberBytes.Span));
 
-    private static List<byte[]> ListsIn(byte[] content)
+    private static List<byte[]> ListsIn(TlsFile file)
     {
-        string text = Encoding.Latin1.GetString(content);
-        var lists = new List<byte[]>();
-        for (int start = 0; PemEncoding.TryFind(text.AsSpan(start), out PemFields fields);)
-        {
-            ReadOnlySpan<char> rest = text.AsSpan(start);
-            if (rest[fields.Label] is Label)
-                lists.Add(Convert.FromBase64String(rest[fields.Base64Data].ToString()));
-            start += fields.Location.End.GetOffset(rest.Length);
-        }
-
-        return lists.Count > 0 ? lists : [content];
+        List<PemBlock> lists = PemBlock.ReadAll(file.Content).FindAll(block => block.Label == Label);
+        if (lists.Count > 0 && lists.TrueForAll(list => list.Fault is not null))
+            throw new TlsFileException($"{file.Path}: x509: malformed crl: {lists[0].Fault}");
+        lists.RemoveAll(list => list.Fault is not null);
+        return lists.Count > 0 ? lists.ConvertAll(list => list.Content) : [file.Content];
     }
 
     private void Add(byte[] list)

@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Server.Configuration;
+using Kv.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tls;
@@ -39,7 +40,8 @@ internal sealed class SelfSignedCertificate(string folder, TimeProvider time, IL
 
     private void Make(IReadOnlyList<string> hosts, long years)
     {
-        Directory.CreateDirectory(folder, OwnerOnly | UnixFileMode.UserExecute);
+        // This may create the data directory too. .NET would apply a mode only to the last directory of the path.
+        new RealDisk().CreateDirectory(folder);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         DateTimeOffset now = time.GetUtcNow();
         DateTimeOffset end = EndOf(now, years);

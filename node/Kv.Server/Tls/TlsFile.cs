@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 
 namespace Kv.Server.Tls;
 
@@ -25,14 +24,41 @@ internal sealed record TlsFile(string Path, byte[] Content)
     public X509Certificate2Collection ReadCertificates()
     {
         var certificates = new X509Certificate2Collection();
-        try
+        foreach (PemBlock block in ReadBlocks().Where(block => block.Label is "CERTIFICATE" or "X509 CERTIFICATE"))
         {
-            certificates.ImportFromPem(Encoding.Latin1.GetString(Content));
-            return certificates;
+            try
+            {
+                certificates.Add(X509CertificateLoader.LoadCertificate(block.Content));
+            }
+            catch (CryptographicException fault)
+            {
+                throw new TlsFileException(
+                    $"{Path}: x509: malformed certificate: line {block.Line}: {fault.Message}", fault);
+            }
         }
-        catch (CryptographicException fault)
+
+        return certificates;
+    }
+
+    /// <summary>The usable PEM blocks. Broken ones are skipped, as in etcd.</summary>
+    public IEnumerable<PemBlock> ReadBlocks() => PemBlock.ReadAll(Content).Where(block => block.Fault is null);
+
+    /// <summary>The error for a file that lacks the expected block: etcd's text, then the likely cause.</summary>
+    public TlsFileException Lacks(string message) =>
+        new(FindCause() is { } cause ? $"{Path}: {message}: {cause}" : $"{Path}: {message}");
+
+    private string? FindCause()
+    {
+        const byte DerSequence = 0x30;
+        List<PemBlock> blocks = PemBlock.ReadAll(Content);
+        if (blocks is [var first, ..])
         {
-            throw new TlsFileException($"{Path}: x509: malformed certificate: {fault.Message}", fault);
+            return blocks.Find(block => block.Fault is not null)?.Fault
+                ?? $"line {first.Line}: found {first.Label} instead; check that the flag names the right file";
         }
+
+        if (Content.AsSpan().StartsWith("LS0tLS1"u8))
+            return "the file is base64-encoded, as in a Secret; decode it with `base64 -d`";
+        return Content is [DerSequence, ..] ? "the file looks like DER or PKCS#12; convert it to PEM" : null;
     }
 }

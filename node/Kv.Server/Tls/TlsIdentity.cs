@@ -1,7 +1,8 @@
+using System.Formats.Asn1;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
+using Kv.Server.Tokens;
 
 namespace Kv.Server.Tls;
 
@@ -9,10 +10,10 @@ namespace Kv.Server.Tls;
 /// it.</summary>
 internal sealed class TlsIdentity
 {
-    private TlsIdentity(X509Certificate2 certificate, X509Certificate2Collection issuers)
+    private TlsIdentity(X509Certificate2 certificate, SslStreamCertificateContext context)
     {
         Certificate = certificate;
-        Context = SslStreamCertificateContext.Create(certificate, issuers, offline: true);
+        Context = context;
     }
 
     public X509Certificate2 Certificate { get; }
@@ -28,31 +29,46 @@ internal sealed class TlsIdentity
     public static TlsIdentity Parse(IReadOnlyList<TlsFile> files)
     {
         (TlsFile certificateFile, TlsFile keyFile) = (files[0], files[1]);
-        string key = Encoding.Latin1.GetString(keyFile.Content);
-        if (!PemEncoding.TryFind(key, out _))
-            throw new TlsFileException($"{keyFile.Path}: tls: failed to find any PEM data in key input");
-
+        PemBlock block = keyFile.ReadBlocks()
+            .FirstOrDefault(each => each.Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal))
+            ?? throw keyFile.Lacks("tls: failed to find any PEM data in key input");
         X509Certificate2Collection all = certificateFile.ReadCertificates();
         if (all.Count == 0)
-        {
-            throw new TlsFileException(
-                $"{certificateFile.Path}: tls: failed to find any PEM data in certificate input");
-        }
+            throw certificateFile.Lacks("tls: failed to find any PEM data in certificate input");
 
         try
         {
-            string certificates = Encoding.Latin1.GetString(certificateFile.Content);
-            return new TlsIdentity(X509Certificate2.CreateFromPem(certificates, key), all);
+            string key = PemEncoding.WriteString(LabelOf(block.Content), block.Content);
+            if (all[0].GetKeyAlgorithm() == EdwardsKey.Ed25519Oid)
+                return new TlsIdentity(all[0], Ed25519Context.Create(all, key));
+            var certificate = X509Certificate2.CreateFromPem(all[0].ExportCertificatePem(), key);
+            return new TlsIdentity(certificate, SslStreamCertificateContext.Create(certificate, all, offline: true));
         }
         catch (ArgumentException fault)
         {
             throw new TlsFileException(
                 $"{certificateFile.Path}, {keyFile.Path}: tls: private key does not match public key", fault);
         }
-        catch (CryptographicException fault)
+        catch (Exception fault) when (
+            fault is CryptographicException or AsnContentException or JwtKeyException or NotSupportedException)
         {
             throw new TlsFileException(
-                $"{certificateFile.Path}, {keyFile.Path}: tls: failed to use the private key: {fault.Message}", fault);
+                $"{certificateFile.Path}, {keyFile.Path}: tls: failed to use the private key: line {block.Line}: "
+                    + fault.Message,
+                fault);
         }
+    }
+
+    // Go ignores the label, and some tools write the wrong one. The field after the version tells the format.
+    private static string LabelOf(byte[] key)
+    {
+        AsnReader fields = new AsnReader(key, AsnEncodingRules.BER).ReadSequence();
+        fields.ReadInteger();
+        return (UniversalTagNumber)fields.PeekTag().TagValue switch
+        {
+            UniversalTagNumber.Integer => "RSA PRIVATE KEY",
+            UniversalTagNumber.OctetString => "EC PRIVATE KEY",
+            _ => "PRIVATE KEY",
+        };
     }
 }

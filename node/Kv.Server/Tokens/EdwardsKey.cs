@@ -8,7 +8,7 @@ namespace Kv.Server.Tokens;
 /// <see cref="Ed25519"/>.</summary>
 internal sealed class EdwardsKey : JwtKey
 {
-    private const string Ed25519Oid = "1.3.101.112"; // RFC 8410 §3
+    public const string Ed25519Oid = "1.3.101.112"; // RFC 8410 §3
 
     private readonly Ed25519 _key;
 
@@ -53,7 +53,7 @@ internal sealed class EdwardsKey : JwtKey
     }
 
     // PKCS#8: a version, the algorithm, and an octet string in which lies another one (RFC 8410 §7).
-    private static byte[] ReadPrivate(byte[] content)
+    public static byte[] ReadPrivate(byte[] content)
     {
         byte[] bytes = [];
         KeyFile.Read(content, text =>

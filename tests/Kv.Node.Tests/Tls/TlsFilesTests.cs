@@ -47,11 +47,15 @@ public sealed class TlsFilesTests
         { Ec.ChainPem, Inter.Issue("other").KeyPem, "tls: private key does not match public key" },
         { Root.Pem, Ec.KeyPem, "tls: private key does not match public key" },
         { Ec.KeyPem, Ec.KeyPem, "tls: failed to find any PEM data in certificate input" },
-        { Ec.ChainPem, Ec.ChainPem, "" },
+        { Ec.ChainPem, Ec.ChainPem, "line 1: found CERTIFICATE instead" },
         { "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", Ec.KeyPem, "x509: malformed certificate" },
         { Ec.ChainPem, "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n", "" },
         { Ec.ChainPem[..(Ec.ChainPem.Length / 3)], Ec.KeyPem, "failed to find any PEM data in certificate input" },
-        { Ec.ChainPem, Encrypted(), "" },
+        { Ec.ChainPem, "# the key\n" + Encrypted(), "line 2: the key is encrypted" },
+        { Ec.ChainPem, "\r\n\r\n" + Ec.KeyPem[..100], "line 3: the block has no -----END PRIVATE KEY-----" },
+        { Ec.ChainPem, Ec.KeyPem.Insert(100, "?"), "line 3: '?' is not a base64 character" },
+        { Ec.ChainPem, Ec.KeyPem.Remove(100, 1), "line 1: the block is not valid base64" },
+        { Ec.ChainPem, "LS0tLS1CRUdJTi", "decode it with `base64 -d`" },
     };
 
     [Theory]
@@ -74,6 +78,21 @@ public sealed class TlsFilesTests
         fault = Assert.Throws<TlsFileException>(() => TlsFile.Read("x", _ => throw new UnauthorizedAccessException()));
         Assert.Equal("open x: permission denied", fault.Message);
     }
+
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    public void Concatenated_files_may_have_byte_order_marks_and_no_final_line_end(string encoding)
+    {
+        byte[] bundle = Encoding.GetEncoding(encoding).GetBytes($"\uFEFF{Root.Pem.TrimEnd()}\uFEFF{Inter.Pem}");
+        Assert.Equal(2, AuthorityFile.Parse([new TlsFile("some.pem", bundle)]).Count);
+    }
+
+    [Theory]
+    [InlineData("#")]
+    [InlineData("# ")]
+    public void An_authority_that_is_commented_out_is_not_trusted(string mark) =>
+        Assert.Equal(1, AuthorityFile.Parse([FileOf(Root.Pem + mark + Inter.Pem)]).Count);
 
     [Fact]
     public void Authorities_may_be_many_but_not_none()
