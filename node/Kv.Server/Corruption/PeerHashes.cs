@@ -39,7 +39,7 @@ internal sealed class PeerHashes(
         limit.CancelAfter(patience);
         try
         {
-            if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? url))
+            if (!PeerUrl.TryParse(text, out Uri? url))
                 return reply with { Error = "the peer has no URL" };
             PeerAnswer<PeerHash> answer = await peers.GetHashAsync(url, clusterId, revision, limit.Token);
             return answer.IsRefused ? reply with { Error = answer.Error } : reply with { Hash = answer.Value };

@@ -48,7 +48,7 @@ internal sealed class LeaderCalls(
         {
             try
             {
-                if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
+                if (PeerUrl.TryParse(text, out Uri? url)
                     && await WhileLeadingAsync(leader, given => there(url, given), limit) is { } answer)
                 {
                     return answer;

@@ -37,7 +37,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     {
         foreach (string text in urls)
         {
-            if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? url))
+            if (!PeerUrl.TryParse(text, out Uri? url))
                 continue;
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
             limit.CancelAfter(patience);

@@ -65,19 +65,29 @@ internal sealed class PeerHttp : IDisposable
                 ValueTask.FromResult<Stream>(new ReadAheadStream(context.PlaintextStream)),
         };
 
+    /// <summary>Sends small writes at once, and detects a dead host on an idle connection.</summary>
+    public static void ConfigureTcp(Socket socket)
+    {
+        socket.NoDelay = true;
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, optionValue: true);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, TcpKeepAliveSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, TcpKeepAliveSeconds);
+    }
+
     // A handler would ask once for all connections; so the handshake is done here, which it then leaves to us.
     private static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context,
         Func<string, SslClientAuthenticationOptions>? tls,
         CancellationToken cancelled)
     {
-        Stream plain = await ConnectAsync(context.DnsEndPoint, cancelled);
+        (EndPoint address, string host) = PeerUrl.Locate(context.DnsEndPoint);
+        Stream plain = await ConnectAsync(address, cancelled);
         if (tls is null || context.InitialRequestMessage.RequestUri!.Scheme != Uri.UriSchemeHttps)
             return plain;
         var secured = new SslStream(plain);
         try
         {
-            await secured.AuthenticateAsClientAsync(tls(context.DnsEndPoint.Host), cancelled);
+            await secured.AuthenticateAsClientAsync(tls(host), cancelled);
             return secured;
         }
         catch
@@ -88,14 +98,15 @@ internal sealed class PeerHttp : IDisposable
     }
 
     // Beside what it does by itself, so that a peer whose power failed is found out on a connection without traffic.
-    private static async ValueTask<Stream> ConnectAsync(DnsEndPoint peer, CancellationToken cancelled)
+    private static async ValueTask<Stream> ConnectAsync(EndPoint peer, CancellationToken cancelled)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        Socket socket = peer is UnixDomainSocketEndPoint
+            ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+            : new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, optionValue: true);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, TcpKeepAliveSeconds);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, TcpKeepAliveSeconds);
+            if (socket.ProtocolType == ProtocolType.Tcp)
+                ConfigureTcp(socket);
             await socket.ConnectAsync(peer, cancelled);
             return new NetworkStream(socket, ownsSocket: true);
         }

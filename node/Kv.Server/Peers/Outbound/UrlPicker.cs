@@ -37,8 +37,5 @@ internal sealed class UrlPicker
     }
 
     private static Uri[] Parse(IEnumerable<string> urls) =>
-    [
-        .. urls.Select(text => Uri.TryCreate(text.Trim(), UriKind.Absolute, out Uri? url) ? url : null)
-            .Where(url => url is { Scheme: "http" or "https" })!,
-    ];
+        [.. urls.Select(text => PeerUrl.TryParse(text, out Uri? url) ? url : null).OfType<Uri>()];
 }
