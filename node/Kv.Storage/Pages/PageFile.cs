@@ -19,7 +19,7 @@ public sealed class PageFile : IDisposable
     private CommittedState _current;
     private WriteTransaction? _writing;
     private int _newestSlot;
-    private long _freeBytes;
+    private long _inUseBytes;
     private int _openReadCount;
     private bool _isClosed;
     private bool _isRetired;
@@ -34,6 +34,7 @@ public sealed class PageFile : IDisposable
         _pool = new PagePool(_current);
         _memory = new WriteMemory(meta.PageSize);
         _compactor = new Compactor(this);
+        _inUseBytes = meta.Length;
     }
 
     public string Path => Volatile.Read(ref _current).Path;
@@ -41,8 +42,9 @@ public sealed class PageFile : IDisposable
     /// <summary>The size of the tree with its free pages, as etcd reports it; the file may be longer.</summary>
     public long FileBytes => Volatile.Read(ref _current).Meta.Length;
 
-    /// <summary>The same without the free pages.</summary>
-    public long InUseBytes => FileBytes - Volatile.Read(ref _freeBytes);
+    /// <summary>The size of the current tree: without free pages, and without pages that only older states
+    /// reach.</summary>
+    public long InUseBytes => Volatile.Read(ref _inUseBytes);
 
     public int OpenReadCount => Volatile.Read(ref _openReadCount);
 
@@ -191,7 +193,7 @@ public sealed class PageFile : IDisposable
         _newestSlot = meta.Slot;
         _writing = null;
         Volatile.Write(ref _current, next);
-        NoteFreeBytes();
+        NoteInUseBytes();
     }
 
     /// <summary>Cuts off what no state that is pinned can reach; the writer pins those of both meta pages.</summary>
@@ -214,7 +216,6 @@ public sealed class PageFile : IDisposable
         Invariant.Require(!_options.ReadOnly);
         Invariant.Require(_writing is null); // also after a failed commit: nothing may be built on what that left
         _pool.Reclaim();
-        NoteFreeBytes();
 
         // The newest meta page must stay until the next is whole. In a file made by a snapshot they may lie the wrong
         // way round; then one id is left out.
@@ -243,7 +244,8 @@ public sealed class PageFile : IDisposable
             _file.Dispose();
     }
 
-    private void NoteFreeBytes() => Volatile.Write(ref _freeBytes, _pool.Free.Count * _current.Meta.PageSize);
+    private void NoteInUseBytes() => Volatile.Write(
+        ref _inUseBytes, _current.Meta.Length - ((_pool.Free.Count + _pool.WaitingCount) * _current.Meta.PageSize));
 
     private void FindFreePages()
     {
@@ -251,7 +253,7 @@ public sealed class PageFile : IDisposable
             FreePagesScan.Run(_current, _pool.Free);
         else
             StoredFreeList.Load(_current, _pool.Free.Add);
-        NoteFreeBytes();
+        NoteInUseBytes();
     }
 
     private PageId SaveFreeList(WriteTransaction transaction)

@@ -28,20 +28,7 @@ internal sealed class PagePool
     public IReadOnlyList<CommittedState> States => _states;
 
     /// <summary>Pages that wait for a state to be unpinned.</summary>
-    public long WaitingCount
-    {
-        get
-        {
-            long count = 0;
-            foreach (var state in _states)
-            {
-                foreach (var run in state.LastSeenHere)
-                    count += run.Count;
-            }
-
-            return count;
-        }
-    }
+    public long WaitingCount { get; private set; }
 
     public bool TryTake(int count, ulong limit, ulong transaction, out PageId start)
     {
@@ -60,6 +47,8 @@ internal sealed class PagePool
     public void Publish(CommittedState next, IReadOnlyList<FreedRun> freed)
     {
         _states[^1].LastSeenHere.AddRange(freed);
+        for (int index = 0; index < freed.Count; index++)
+            WaitingCount += freed[index].Count;
         _states.Add(next);
         if (_states.Count > 2)
             _states[^3].Unpin();
@@ -69,6 +58,7 @@ internal sealed class PagePool
     /// passes through several of them in one go.</summary>
     public void Reclaim()
     {
+        long freeBefore = _free.Count;
         for (int index = _states.Count - 2; index >= 0; index--)
         {
             var state = _states[index];
@@ -86,6 +76,8 @@ internal sealed class PagePool
 
             _states.RemoveAt(index);
         }
+
+        WaitingCount -= _free.Count - freeBefore;
     }
 
     /// <summary>Takes back the writer's pins; what is still mapped then is so for readers.</summary>
