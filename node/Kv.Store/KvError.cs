@@ -84,4 +84,7 @@ public enum KvError
 
     /// <summary>Of a write too: it is done, only its answer is not given.</summary>
     AnswerTooLarge,
+
+    /// <summary>The write timed out while it waited for a leader.</summary>
+    TimeoutWithoutLeader,
 }

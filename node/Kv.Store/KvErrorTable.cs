@@ -106,6 +106,7 @@ public static class KvErrorTable
         (KvError.InvalidAuthToken, Unauthenticated, "etcdserver: invalid auth token"),
         (KvError.LeaderChanged, Unavailable, "etcdserver: leader changed"),
         (KvError.NoLeader, Unavailable, "etcdserver: no leader"),
+        (KvError.TimeoutWithoutLeader, DeadlineExceeded, "context deadline exceeded"),
         (KvError.Timeout, Unavailable, "etcdserver: request timed out"),
         (KvError.TimeoutDueToConnectionLost, Unavailable,
             "etcdserver: request timed out, possibly due to connection lost"),

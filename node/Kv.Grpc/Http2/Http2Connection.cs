@@ -46,6 +46,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     private volatile bool _isInputHere;
     private volatile bool _isFlushed = true;
     private volatile bool _isLeaving;
+    private volatile bool _isHangingUp;
     private volatile bool _isPinging;
     private volatile bool _isHeldBack;
     private volatile bool _mayReadOn;
@@ -89,6 +90,14 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     {
         _isLeaving = true;
         Wake();
+    }
+
+    /// <summary>Closes the connection although calls are open. Clients report those as UNAVAILABLE and retry; some
+    /// report the TCP reset of <see cref="Abort"/> as INTERNAL.</summary>
+    public void HangUp()
+    {
+        _isHangingUp = true;
+        Leave();
     }
 
     public void Ping()
@@ -288,6 +297,12 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         {
             _isLeaving = false;
             _session.GoAway();
+            if (_isHangingUp)
+            {
+                Send();
+                Close();
+                return;
+            }
         }
 
         if (_isPinging)

@@ -8,6 +8,9 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
+    // A connection whose client does not read cannot be flushed, and is reset after this time.
+    private static readonly TimeSpan HangUpMax = TimeSpan.FromMilliseconds(500);
+
     private readonly ConcurrentDictionary<Http2Connection, long> _connections = new();
     private readonly List<Task> _accepting = [];
     private Timer? _looking;
@@ -24,8 +27,13 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
         await Task.WhenAll(_accepting);
         foreach (Http2Connection connection in _connections.Keys)
             connection.Leave();
-        using (impatient.Register(Abort))
-            await Task.WhenAll(_connections.Keys.Select(connection => connection.Ended));
+        var ended = Task.WhenAll(_connections.Keys.Select(connection => connection.Ended));
+        await ended.WaitAsync(impatient).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (Http2Connection connection in _connections.Keys)
+            connection.HangUp();
+        await ended.WaitAsync(HangUpMax).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Abort();
+        await ended;
     }
 
     public void Dispose() => _looking?.Dispose();

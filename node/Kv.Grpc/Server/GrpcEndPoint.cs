@@ -3,4 +3,11 @@ using System.Net;
 namespace Kv.Grpc;
 
 /// <summary>Where a server listens, and what secures the connections there; without it they are in clear.</summary>
-public sealed record GrpcEndPoint(EndPoint Address, IServerTls? Tls = null);
+public sealed record GrpcEndPoint(EndPoint Address, IServerTls? Tls = null)
+{
+    /// <summary>Whether a port with TLS also serves clients that do not start a handshake.</summary>
+    public bool AllowsClearText { get; init; }
+
+    /// <summary>Until this completes, the port is bound but new connections wait in the kernel's backlog.</summary>
+    public Task Ready { get; init; } = Task.CompletedTask;
+}

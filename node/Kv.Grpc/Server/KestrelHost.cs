@@ -25,7 +25,9 @@ internal sealed class KestrelHost : IAsyncDisposable
 
     public KestrelHost(GrpcServerOptions options)
     {
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        // The default content root is the working directory, which may have been deleted.
+        WebApplicationBuilder builder =
+            WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = "/" });
         builder.WebHost.UseKestrelCore();
         builder.Services.AddSingleton<IConnectionListenerFactory, SortedListenerFactory>();
         builder.Services.Configure<SocketTransportOptions>(transport => Configure(transport, options));

@@ -94,6 +94,9 @@ internal sealed class SortingPort(
 
     private async Task AcceptAsync(IConnectionListener listener)
     {
+        await wanted.Ready.WaitAsync(_stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!wanted.Ready.IsCompletedSuccessfully)
+            return;
         while (await listener.AcceptAsync() is { } connection)
         {
             Task sorting = SortAsync(connection);
@@ -143,7 +146,7 @@ internal sealed class SortingPort(
         "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\n"
         + $"Content-Length: {text.Length}\r\n\r\n{text}");
 
-    private static async Task<SecuredConnection> SecureAsync(
+    private async Task<ConnectionContext> SecureAsync(
         ConnectionContext plain, IServerTls tls, CancellationToken cancelled)
     {
         await Task.Yield(); // handshakes cost; others are waiting to be accepted
@@ -153,6 +156,9 @@ internal sealed class SortingPort(
             var stream = new PipeStream(plain.Transport);
             return new SecuredConnection(plain, await tls.AuthenticateAsync(stream, plain.RemoteEndPoint, cancelled));
         }
+
+        if (wanted.AllowsClearText)
+            return plain;
 
         const string Reason = "tls: first record does not look like a TLS handshake";
         tls.OnRefused(plain.RemoteEndPoint, Reason);

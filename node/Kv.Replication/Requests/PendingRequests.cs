@@ -121,12 +121,15 @@ internal sealed class PendingRequests(
     private void Expire(Queue<Waiter> waiters)
     {
         var ended = new Completions();
+        HashSet<(Proposal, long)>? unsent = null;
         while (waiters.TryPeek(out Waiter first) && (first.Deadline <= _now || !first.IsWaiting))
         {
             waiters.Dequeue();
             if (first.Proposal.TryClaim(first.Round))
             {
                 KvError why = first.IsCutShort ? KvError.TimeoutDueToLeaderFailure : reasons.Explain(ticksMax);
+                if (raft.LeaderId == NodeId.None && (unsent ??= [.. _unsent]).Contains((first.Proposal, first.Round)))
+                    why = KvError.TimeoutWithoutLeader;
                 forwarded.Remove(first.Proposal);
                 first.Proposal.Settle(why, entryMayStillCome: true);
                 ended.Add(first.Proposal);

@@ -170,12 +170,14 @@ internal sealed class KvReads(
 
         observer.OnRangeStream();
         RangeStream stream = store.OpenStream(request, messageBytes);
-        while (!stream.IsDone)
+        for (bool isFirst = true; !stream.IsDone; isFirst = false)
         {
             Task taken;
             using (RangeReply part = stream.Next(headers.ForReply()))
             {
                 Refusal.ThrowIfRefused(Recheck(caller, part.Error));
+                if (isFirst && stream.HeldBytes > 0 && !((GrpcCall)context).TryHold(stream.HeldBytes))
+                    throw Refusal.ToException(KvError.Overloaded);
                 taken = responses.WriteAsync(part, context.CancellationToken);
             }
 

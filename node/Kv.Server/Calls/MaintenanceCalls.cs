@@ -143,7 +143,6 @@ internal sealed class MaintenanceCalls(
     {
         var response = new SnapshotResponse
         {
-            Header = headers.Now(),
             Blob = UnsafeByteOperations.UnsafeWrap(piece),
             RemainingBytes = (ulong)remaining,
             Version = upkeep.StorageVersion,

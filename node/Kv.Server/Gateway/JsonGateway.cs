@@ -3,6 +3,8 @@ using System.Runtime.ExceptionServices;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Grpc.Local;
+using Kv.Server.Calls;
+using Kv.Store;
 
 namespace Kv.Server.Gateway;
 
@@ -16,7 +18,8 @@ namespace Kv.Server.Gateway;
 /// The requests of a call of many requests stand one after another in the body; its answers come as it goes. Who asks
 /// for a WebSocket there has a message for each (<see cref="WebSocketGateway"/>).</summary>
 /// <param name="messageBytesMax">The largest message that a method takes.</param>
-internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax)
+/// <param name="stop">Ends the streams that are still open, with an error as their last line.</param>
+internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, CancellationToken stop)
 {
     private const string Json = "application/json";
 
@@ -80,6 +83,10 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax)
         {
             await EndAsync(http, refused.Status, isOfMany);
         }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            await EndAsync(http, Refusal.ToStatus(KvError.Stopped), isOfMany);
+        }
     }
 
     private JsonBody Body(PlainHttpCall http, GatewayRoute route) =>
@@ -126,15 +133,17 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax)
 
     private async Task AnswerManyAsync(PlainHttpCall http, GatewayRoute route, byte[] request)
     {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.Cancelled, stop);
+        CallOptions options = Options(http).WithCancellationToken(ended.Token);
         using AsyncServerStreamingCall<byte[]> call =
-            calls.AsyncServerStreamingCall(route.Method, host: null, Options(http), request);
+            calls.AsyncServerStreamingCall(route.Method, host: null, options, request);
         await PassOnAsync(http, route, call.ResponseStream);
     }
 
     // The two directions do not wait for each other. A body that is no request, or that breaks off, ends the call.
     private async Task ConverseAsync(PlainHttpCall http, GatewayRoute route)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.Cancelled);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.Cancelled, stop);
         CallOptions options = Options(http).WithCancellationToken(ended.Token);
         using AsyncDuplexStreamingCall<byte[], byte[]> call =
             calls.AsyncDuplexStreamingCall(route.Method, host: null, options);
@@ -186,9 +195,12 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax)
         {
             if (!http.HasStarted)
                 http.ResponseHeaders.ContentType = Json;
-            JsonAnswer.Write(http.ResponseBody, answers.Current, route.Response, "result");
-            http.ResponseBody.Write(LineEnd);
-            await http.ResponseBody.FlushAsync(http.Cancelled);
+
+            // One write makes one HTTP chunk. Some clients parse each chunk as a complete message.
+            using var line = new PooledBuffer();
+            JsonAnswer.Write(line, answers.Current, route.Response, "result");
+            line.Write(LineEnd);
+            await http.ResponseBody.WriteAsync(line.Written, http.Cancelled);
         }
     }
 
@@ -198,8 +210,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax)
         byte[] error = JsonAnswer.OfError((int)status.StatusCode, status.Detail, isOfMany);
         if (http.HasStarted)
         {
-            http.ResponseBody.Write(error);
-            http.ResponseBody.Write(LineEnd);
+            await http.ResponseBody.WriteAsync((byte[])[.. error, .. LineEnd], http.Cancelled);
             return;
         }
 

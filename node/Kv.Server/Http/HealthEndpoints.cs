@@ -112,8 +112,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
             case DataCorruption:
                 return node.Alarms.Contains("CORRUPT") ? "alarm activated: CORRUPT" : null;
             default:
-                string? error = await node.TryReadAsync(check == LinearizableRead, cancelled);
-                return error is null ? null : $"range error: {error}";
+                return await node.TryReadAsync(check == LinearizableRead, cancelled);
         }
     }
 }

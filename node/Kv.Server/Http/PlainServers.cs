@@ -12,10 +12,12 @@ internal sealed class PlainServers(ILogger log) : IAsyncDisposable
     private readonly List<GrpcServer> _servers = [];
 
     /// <param name="tls">Not null if a URL is to be secured.</param>
+    /// <param name="ready">Connections wait until this completes.</param>
     /// <param name="budget">What requests may hold; null if they hold next to nothing.</param>
     public async Task ServeAsync(
         IReadOnlyList<NodeUrl> urls,
         IServerTls? tls,
+        Task ready,
         PlainHttpMethod answer,
         CallBudget? budget,
         CancellationToken cancelled)
@@ -24,10 +26,13 @@ internal sealed class PlainServers(ILogger log) : IAsyncDisposable
             return;
         var server = new GrpcServer(new GrpcServerOptions { PlainHttp = answer, Budget = budget });
         _servers.Add(server);
-        await server.StartAsync(urls.Select(url => ListenEndPoints.Of(url, tls)), cancelled);
+        await server.StartAsync(ListenEndPoints.Of(urls, tls).Select(port => port with { Ready = ready }), cancelled);
         foreach (NodeUrl url in urls)
             Log.ServingMetrics(log, url.ToString());
     }
+
+    /// <summary>Stops listening, and gives the open requests some time to finish.</summary>
+    public Task StopAsync(TimeSpan grace) => Task.WhenAll(_servers.Select(server => server.StopAsync(grace)));
 
     /// <summary>Returns when nobody is answered any more; more than once if need be.</summary>
     public async ValueTask DisposeAsync()

@@ -9,8 +9,8 @@ public sealed class HealthMetrics(MetricRegistry registry)
     private readonly ScalarFamily<Counter> _checks = registry.CounterFamily(
         "etcd_server_healthchecks_total", "Health checks run, by result.", "type", "name", "status");
 
-    private readonly ScalarFamily<Counter> _scrapes = registry.CounterFamily(
-        "promhttp_metric_handler_requests_total", "Requests to /metrics, by HTTP status.", "code");
+    private readonly ScalarFamily<Counter> _scrapes = WithStatuses(registry.CounterFamily(
+        "promhttp_metric_handler_requests_total", "Requests to /metrics, by HTTP status.", "code"));
 
     public Counter Healthy { get; } = registry.Counter("etcd_server_health_success", "Successful /health checks.");
 
@@ -27,5 +27,13 @@ public sealed class HealthMetrics(MetricRegistry registry)
     {
         _check.With(type, name).Set(isGood);
         _checks.With(type, name, isGood ? "success" : "error").Increment();
+    }
+
+    // As in etcd, these series exist before the first scrape.
+    private static ScalarFamily<Counter> WithStatuses(ScalarFamily<Counter> scrapes)
+    {
+        foreach (string status in (string[])["200", "500", "503"])
+            scrapes.With(status);
+        return scrapes;
     }
 }

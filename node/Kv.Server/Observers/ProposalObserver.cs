@@ -42,5 +42,6 @@ internal sealed class ProposalObserver(ProposalMetrics proposals, RequestMetrics
         or KvError.Timeout
         or KvError.TimeoutDueToConnectionLost
         or KvError.TimeoutDueToLeaderFailure
+        or KvError.TimeoutWithoutLeader
         or KvError.Stopped);
 }

@@ -17,11 +17,29 @@ internal static class ListenEndPoints
         return new GrpcEndPoint(Of(url), url.IsTls ? tls : null);
     }
 
+    /// <summary>One end point per address. An address listed with and without TLS serves both.</summary>
+    public static IEnumerable<GrpcEndPoint> Of(IEnumerable<NodeUrl> urls, IServerTls? tls) => urls
+        .GroupBy(url => Of(url))
+        .Select(same => Of(same.MaxBy(url => url.IsTls)!, tls) with { AllowsClearText = same.Any(url => !url.IsTls) });
+
+    /// <exception cref="IOException">The path is too long for a socket.</exception>
     public static EndPoint Of(NodeUrl url)
     {
         if (url.IsUnix)
-            return new UnixDomainSocketEndPoint(url.Host);
+            return OfPath(url.Host);
         IPAddress address = url.Host == Localhost ? IPAddress.Loopback : IPAddress.Parse(url.Host);
-        return new IPEndPoint(address, url.Port);
+        return new IPEndPoint(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address, url.Port);
+    }
+
+    private static UnixDomainSocketEndPoint OfPath(string path)
+    {
+        try
+        {
+            return new UnixDomainSocketEndPoint(path);
+        }
+        catch (ArgumentOutOfRangeException fault)
+        {
+            throw new IOException($"listen unix {path}: the path is too long for a socket; use a shorter one", fault);
+        }
     }
 }

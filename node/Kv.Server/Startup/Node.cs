@@ -43,6 +43,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     private const int StreamsMax = 100_000;
 
     private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationTokenSource _stopJsonStreams = new();
     private readonly PlainServers _plainServers = new(log);
     private readonly NodeTls _tls = NodeTls.Load(configuration, TimeProvider.System, log);
     private IReadOnlyList<GrpcMethod> _methods = [];
@@ -63,7 +64,11 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         }
     }
 
-    public void Dispose() => _stop.Dispose();
+    public void Dispose()
+    {
+        _stop.Dispose();
+        _stopJsonStreams.Dispose();
+    }
 
     private async Task<int> OpenAndServeAsync()
     {
@@ -127,8 +132,9 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         replicated.Start();
         Task firstTicks = new FirstTicks(configuration.Timing, peerSide.Transport, inbox, TimeProvider.System)
             .RunAsync(_stop.Token);
-        await using GrpcServer server = await ListenAsync(member, replicated, services, keeper, news, metrics);
+        await using GrpcServer server = CreateServer(replicated, services, metrics);
         _methods = server.Methods;
+        await ListenAsync(server, member, replicated, services, keeper, news, metrics);
         await UpkeepLoops.RunAsync(
             OnFault,
             firstTicks,
@@ -213,7 +219,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         MemberSettings self = configuration.Member;
         string directory = configuration.Storage.DataDirectory;
         Log.Closing(log, self.Name, directory, self.AdvertisePeerUrls, self.AdvertiseClientUrls);
-        await server.StopAsync(Grace);
+        _stopJsonStreams.CancelAfter(Grace / 2); // leaves them time to send their last line
+        await Task.WhenAll(server.StopAsync(Grace), _plainServers.StopAsync(Grace));
         await _plainServers.DisposeAsync();
         member.Lanes.Apply.Post(() => member.Store.Backend.ForceCommit());
         Log.Closed(log, self.Name, directory, self.AdvertisePeerUrls, self.AdvertiseClientUrls);
@@ -223,6 +230,10 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     private static TimeSpan Grace { get; } = TimeSpan.FromSeconds(1);
 
     private static bool IsInit => Environment.ProcessId == 1;
+
+    // By default, connections made before the first quorum wait, as in etcd. The operator sets this variable to have
+    // them refused, because it would otherwise wait for a timeout whenever it polls a starting member.
+    private static bool ListensWhenReady => Environment.GetEnvironmentVariable("KV_LISTEN_WHEN_READY") == "true";
 
     private WatchHub OpenHub(OpenedMember member, ReplicatedMember replicated)
     {
@@ -237,7 +248,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         return hub;
     }
 
-    private async Task<GrpcServer> ListenAsync(
+    private async Task ListenAsync(
+        GrpcServer server,
         OpenedMember member,
         ReplicatedMember replicated,
         NodeServices services,
@@ -247,6 +259,9 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     {
         var site = new PlainSite(new HealthEndpoints(services.Health, metrics.Health, log), services.Health, metrics);
         await ServeMetricsAsync(member, replicated, services, metrics, site);
+        var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (!ListensWhenReady)
+            await BindClientPortsAsync(server, site, member, services.Budget, ready.Task);
         var publisher = new Publisher(
             services.Log, replicated.View, member.Store.Members, member.MemberId, configuration.Member);
         await publisher.PublishAsync(_stop.Token);
@@ -263,22 +278,30 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             Log.EnabledQuota(log, QuotaName, services.Quota.Bytes, HumanBytes.Format(services.Quota.Bytes));
         else
             Log.DisabledQuota(log, QuotaName);
-        GrpcServer server = CreateServer(replicated, services, metrics);
-        var gateway = configuration.Http.HasGateway
-            ? new JsonGateway(server.Local, configuration.Limits.MessageBytesMax)
-            : null;
-        var clients = new ClientSite(site, gateway, configuration, () => member.Store.Auth.IsEnabled);
-        bool isShared = configuration.Member.ListenClientHttpUrls.Count == 0;
-        if (isShared)
-            server.AnswerPlainBy(clients.AnswerAsync);
-        await server.StartAsync(
-            configuration.Member.ListenClientUrls.Select(url => ListenEndPoints.Of(url, _tls.Clients)), _stop.Token);
-        await ServePlainAsync(configuration.Member.ListenClientHttpUrls, clients.AnswerAsync, services.Budget);
+        ready.SetResult();
+        if (ListensWhenReady)
+            await BindClientPortsAsync(server, site, member, services.Budget, ready.Task);
         Log.ReadyToServe(log);
         foreach (NodeUrl url in configuration.Member.ListenClientUrls)
-            TellServing(url, plainToo: isShared);
+            TellServing(url, plainToo: configuration.Member.ListenClientHttpUrls.Count == 0);
         Systemd.NotifyReady(log);
-        return server;
+    }
+
+    private async Task BindClientPortsAsync(
+        GrpcServer server, PlainSite site, OpenedMember member, CallBudget budget, Task ready)
+    {
+        MemberSettings self = configuration.Member;
+        var gateway = configuration.Http.HasGateway
+            ? new JsonGateway(server.Local, configuration.Limits.MessageBytesMax, _stopJsonStreams.Token)
+            : null;
+        var clients = new ClientSite(site, gateway, configuration, () => member.Store.Auth.IsEnabled);
+        if (self.ListenClientHttpUrls.Count == 0)
+            server.AnswerPlainBy(clients.AnswerAsync);
+        await server.StartAsync(
+            ListenEndPoints.Of(self.ListenClientUrls, _tls.Clients).Select(port => port with { Ready = ready }),
+            _stop.Token);
+        await _plainServers.ServeAsync(
+            self.ListenClientHttpUrls, _tls.Clients, ready, clients.AnswerAsync, budget, _stop.Token);
     }
 
     // As in etcd, before there is a leader: this is how to see that there is none.
@@ -292,8 +315,9 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         NodeGauges.Connect(metrics, member, replicated.View, services.Quota);
         metrics.Server.SetFeatures(configuration.Features);
         TellVersion(member.Store.Members, metrics);
-        return ServePlainAsync(
-            configuration.Member.ListenMetricsUrls, PlainHttpBridge.ToMethod(site.AnswerMetricsAsync));
+        PlainHttpMethod answer = PlainHttpBridge.ToMethod(site.AnswerMetricsAsync);
+        return _plainServers.ServeAsync(
+            configuration.Member.ListenMetricsUrls, _tls.Clients, Task.CompletedTask, answer, null, _stop.Token);
     }
 
     private GrpcServer CreateServer(ReplicatedMember replicated, NodeServices services, NodeMetrics metrics)
@@ -331,9 +355,6 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         else
             Log.ServingInsecurely(log, traffic, url.ToString());
     }
-
-    private Task ServePlainAsync(IReadOnlyList<NodeUrl> urls, PlainHttpMethod answer, CallBudget? budget = null) =>
-        _plainServers.ServeAsync(urls, _tls.Clients, answer, budget, _stop.Token);
 
     // Metrics have major and minor only; nothing is told as long as the cluster has not agreed on one.
     private static void TellVersion(MemberBook members, NodeMetrics metrics)

@@ -14,7 +14,9 @@ internal static class NodeGauges
     public static void Connect(NodeMetrics metrics, OpenedMember member, ReplicaView view, Quota quota)
     {
         StoreParts store = member.Store;
-        metrics.Server.SetId(MemberIds.ToText(member.MemberId));
+        string id = MemberIds.ToText(member.MemberId);
+        metrics.Server.SetId(id);
+        metrics.Peers.Known.With(id, id).Set(1); // etcd counts the member itself too
         metrics.Server.QuotaBytes.Set(quota.Bytes);
         metrics.Server.AuthRevision.ReadFrom(() => store.Auth.Revision);
         metrics.Server.Role.IsLearner.ReadFrom(

@@ -34,7 +34,7 @@ public static class RequestChecks
             return error;
 
         RangeRequestView.TryRead(request, out RangeRequestView range);
-        if (range.Order == SortOrder.Descend || range.Target != SortTarget.Key)
+        if (range.Order != SortOrder.None && range.IsSorted)
             return KvError.RangeStreamSortOrder;
         return range.HasFilter ? KvError.RangeStreamFilters : KvError.None;
     }

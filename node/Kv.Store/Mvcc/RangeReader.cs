@@ -90,6 +90,25 @@ internal ref struct RangeReader
             reader.ReadInOrder(counts: false);
     }
 
+    /// <summary>The keys of a sorted range in their order. They refer to no pages, so they may outlive the
+    /// read.</summary>
+    public static KeyState[] ReadOrder(KeySpace space, in ReadPoint point, long at, in RangeRequestView request)
+    {
+        using var counted = RangeReply.Rent();
+        var reader = new RangeReader(space, point, at, request, counted);
+        reader.Collect();
+        reader.Sort();
+        return [.. reader._states];
+    }
+
+    /// <summary>Reads keys that <see cref="ReadOrder"/> returned. Their revision must still be readable.</summary>
+    public static void ReadKeys(
+        in ReadPoint point, ReadOnlySpan<KeyState> keys, in RangeRequestView request, RangeReply reply)
+    {
+        foreach (ref readonly KeyState key in keys)
+            reply.Slices.Add(Fetch(point.View, key, request, reply));
+    }
+
     // Ascending by key is the order of the index; asking for it changes nothing.
     private readonly bool IsChoosy => _request.IsSorted || _request.HasFilter;
 

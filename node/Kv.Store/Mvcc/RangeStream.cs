@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Kv.Store;
 
 /// <summary>A range answered in several messages, all of one revision. Between them nothing is kept from being
@@ -13,6 +15,7 @@ public sealed class RangeStream
     private readonly byte[] _request;
     private readonly int _messageBytes;
     private byte[] _next;
+    private ArraySegment<KeyState> _sorted; // the keys left to send, if they are not sent in key order
     private long _revision;
     private long _headerRevision;
     private long _left = -1;
@@ -32,6 +35,9 @@ public sealed class RangeStream
 
     /// <summary>Whether the last message has been given.</summary>
     public bool IsDone { get; private set; }
+
+    /// <summary>Memory that a sorted stream keeps from its first message on.</summary>
+    public long HeldBytes => (_sorted.Array?.LongLength ?? 0) * Unsafe.SizeOf<KeyState>();
 
     /// <summary>The next message, a <c>RangeStreamResponse</c>; to be disposed. An error in it ends the
     /// stream.</summary>
@@ -86,6 +92,12 @@ public sealed class RangeStream
             Count(range, point);
         if (_left == 0)
             return;
+        if (range.IsSorted)
+        {
+            ReadSorted(range, point, reply);
+            return;
+        }
+
         var chunk = new RangeRequestView
         {
             Key = _next,
@@ -95,6 +107,22 @@ public sealed class RangeStream
         };
         RangeReader.ReadSome(_space, point, _revision, chunk, reply);
         Invariant.Require(reply.KeyCount > 0);
+    }
+
+    // The whole range is sorted once. etcd 3.7.1 sorts each message by itself, and so repeats and skips keys.
+    private void ReadSorted(in RangeRequestView range, in ReadPoint point, RangeReply reply)
+    {
+        if (range.Range.IsSingle)
+        {
+            RangeReader.ReadSome(_space, point, _revision, range, reply);
+            return;
+        }
+
+        if (_sorted.Array is null)
+            _sorted = RangeReader.ReadOrder(_space, point, _revision, range);
+        int count = (int)Math.Min(_left, _keys);
+        RangeReader.ReadKeys(point, _sorted[..count], range, reply);
+        _sorted = _sorted[count..];
     }
 
     // What is in the range is known from the first message on, as the revision does not change.

@@ -10,11 +10,13 @@ namespace Kv.Interop.Tests.Load;
 internal static class Excuses
 {
     private const int Unknown = 2;
+    private const int DeadlineExceeded = 4;
     private const int Unavailable = 14;
 
     private static readonly (int Code, string Detail, bool OfEtcdOnly, string Reason)[] Known =
     [
         (Unavailable, "etcdserver: no leader", false, "an election is under way"),
+        (DeadlineExceeded, "context deadline exceeded", false, "the election took longer than a write may wait"),
         (Unavailable, "etcdserver: leader changed", false, "who was asked for the latest revision does not lead now"),
         (Unavailable, "etcdserver: request timed out", false,
             "passed on to a leader that was giving up its office, and lost there"),

@@ -13,6 +13,8 @@ public static class SnapshotAnswer
         var chunks = messages.Cast<SnapshotResponse>().ToList();
         if (chunks.Count < 2)
             return $"  a snapshot of {chunks.Count} messages";
+        if (chunks.Any(chunk => chunk.Header is not null))
+            return "  a snapshot message has a header";
 
         using var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (SnapshotResponse chunk in chunks.SkipLast(1))

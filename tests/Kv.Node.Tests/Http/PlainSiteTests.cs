@@ -85,7 +85,7 @@ public sealed class PlainSiteTests : IDisposable
 
         Assert.Equal(
             (503,
-                "[-]serializable_read failed: range error: etcdserver: no leader\n" +
+                "[-]serializable_read failed: etcdserver: no leader\n" +
                 "[-]non_learner failed: not supported for learner\n\n"),
             Short(ready));
         Assert.Equal([("X-Content-Type-Options", "nosniff")], ready.Headers.Take(1));

@@ -278,6 +278,10 @@ public sealed class ClusterTests
             cluster.Network.Cut(other.Id, follower.Id);
         cluster.Until(() => !cut.IsWaiting, "the write without a leader ends");
         Assert.Equal(KvError.Timeout, cut.Outcome());
+
+        PendingPut unsent = follower.BeginPut("c", "x");
+        cluster.Until(() => !unsent.IsWaiting, "the write that no leader received ends");
+        Assert.Equal(KvError.TimeoutWithoutLeader, unsent.Outcome());
     }
 
     [Fact]

@@ -27,6 +27,7 @@ public sealed class RangeStreamTests
             Revision = random.Next(2) == 0 ? 0 : random.Next(100, 200),
             KeysOnly = random.Next(3) == 0,
             CountOnly = random.Next(6) == 0,
+            SortTarget = (RangeRequest.Types.SortTarget)(random.Next(2) == 0 ? 0 : random.Next(1, 5)),
         };
         RangeResponse expected = world.Range(request).Reply!;
         RangeStream stream = world.Store.OpenStream(request.ToByteArray(), random.Next(100, 5000));

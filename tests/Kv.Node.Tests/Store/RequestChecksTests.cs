@@ -96,6 +96,8 @@ public sealed class RequestChecksTests
         var sorted = new RangeRequest { Key = "a".Bytes(), SortOrder = RangeRequest.Types.SortOrder.Descend };
         Assert.Equal(KvError.RangeStreamSortOrder, RequestChecks.RangeStream(sorted.ToByteArray()));
         var byVersion = new RangeRequest { Key = "a".Bytes(), SortTarget = RangeRequest.Types.SortTarget.Version };
+        Assert.Equal(KvError.None, RequestChecks.RangeStream(byVersion.ToByteArray()));
+        byVersion.SortOrder = RangeRequest.Types.SortOrder.Ascend;
         Assert.Equal(KvError.RangeStreamSortOrder, RequestChecks.RangeStream(byVersion.ToByteArray()));
 
         var filtered = new RangeRequest { Key = "a".Bytes(), MinModRevision = 1 };

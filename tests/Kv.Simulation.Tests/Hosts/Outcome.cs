@@ -11,6 +11,7 @@ internal readonly record struct Outcome(KvError Error, Answer? Answer = null)
 
     public static bool LeavesOpen(KvError error) => error is KvError.Timeout
         or KvError.TimeoutDueToLeaderFailure
+        or KvError.TimeoutWithoutLeader
         or KvError.TimeoutDueToConnectionLost
         or KvError.LeaderChanged;
 }
