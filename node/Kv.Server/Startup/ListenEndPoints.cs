@@ -22,24 +22,11 @@ internal static class ListenEndPoints
         .GroupBy(url => Of(url))
         .Select(same => Of(same.MaxBy(url => url.IsTls)!, tls) with { AllowsClearText = same.Any(url => !url.IsTls) });
 
-    /// <exception cref="IOException">The path is too long for a socket.</exception>
     public static EndPoint Of(NodeUrl url)
     {
         if (url.IsUnix)
-            return OfPath(url.Host);
+            return new UnixDomainSocketEndPoint(url.Host);
         IPAddress address = url.Host == Localhost ? IPAddress.Loopback : IPAddress.Parse(url.Host);
         return new IPEndPoint(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address, url.Port);
-    }
-
-    private static UnixDomainSocketEndPoint OfPath(string path)
-    {
-        try
-        {
-            return new UnixDomainSocketEndPoint(path);
-        }
-        catch (ArgumentOutOfRangeException fault)
-        {
-            throw new IOException($"listen unix {path}: the path is too long for a socket; use a shorter one", fault);
-        }
     }
 }
