@@ -31,7 +31,7 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
         await ended.WaitAsync(impatient).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (Http2Connection connection in _connections.Keys)
             connection.HangUp();
-        await ended.WaitAsync(HangUpMax).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ended.WaitAsync(HangUpMax, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Abort();
         await ended;
     }

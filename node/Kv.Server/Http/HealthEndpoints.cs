@@ -103,16 +103,10 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
     }
 
     /// <summary>Null if all is well.</summary>
-    private async ValueTask<string?> RunAsync(string check, CancellationToken cancelled)
+    private async ValueTask<string?> RunAsync(string check, CancellationToken cancelled) => check switch
     {
-        switch (check)
-        {
-            case NonLearner:
-                return node.IsLearner ? "not supported for learner" : null;
-            case DataCorruption:
-                return node.Alarms.Contains("CORRUPT") ? "alarm activated: CORRUPT" : null;
-            default:
-                return await node.TryReadAsync(check == LinearizableRead, cancelled);
-        }
-    }
+        NonLearner => node.IsLearner ? "not supported for learner" : null,
+        DataCorruption => node.Alarms.Contains("CORRUPT") ? "alarm activated: CORRUPT" : null,
+        _ => await node.TryReadAsync(check == LinearizableRead, cancelled),
+    };
 }
