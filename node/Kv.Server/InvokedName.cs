@@ -1,24 +1,30 @@
 namespace Kv.Server;
 
-/// <summary>Under which name this program was started. Who replaces an etcd by it leaves command lines as they are, so
-/// links of etcd's names lead here.</summary>
+/// <summary>Determines which of etcd's programs this binary stands in for. The name comes from the link through which
+/// it was started, or from the first argument: a container's command follows the image's entry point.</summary>
 internal static class InvokedName
 {
     public const string Own = "kv-node";
     public const string Etcd = "etcd";
-
-    /// <summary>Then only the commands for files are meant.</summary>
+    public const string Etcdctl = "etcdctl";
     public const string Etcdutl = "etcdutl";
 
-    // The path of the process is that of the file behind all links.
+    // Environment.ProcessPath resolves links, so it does not have the name.
     private const string CommandLine = "/proc/self/cmdline";
 
-    public static string Current => Read(File.Exists(CommandLine) ? File.ReadAllText(CommandLine) : "");
+    /// <summary>Returns the program's name, and the arguments without that name.</summary>
+    public static (string Program, string[] Arguments) Resolve(string[] arguments)
+    {
+        string link = Of(File.Exists(CommandLine) ? File.ReadAllText(CommandLine).Split('\0')[0] : "");
+        return link == Own && arguments is [string first, ..] && !first.StartsWith('-') && Of(first) != Own
+            ? (Of(first), arguments[1..])
+            : (link, arguments);
+    }
 
-    /// <param name="commandLine">Arguments with a zero byte after each, the first of which is the name.</param>
-    internal static string Read(string commandLine) => Path.GetFileName(commandLine.Split('\0')[0]) switch
+    private static string Of(string path) => Path.GetFileName(path) switch
     {
         Etcd => Etcd,
+        Etcdctl => Etcdctl,
         Etcdutl => Etcdutl,
         _ => Own,
     };
