@@ -14,6 +14,8 @@ internal static class Program
             return new NodeCommands(new RealDisk(), Console.Out, Console.Error).Run(arguments);
         if (arguments is ["probe", string url])
             return await HealthProbe.RunAsync(url, Console.Out, Console.Error);
+        if (Proxy.ProxyCommands.AreMeant(arguments))
+            return await Proxy.ProxyCommands.RunAsync(arguments);
 
         return await ServerMain.RunAsync(program, arguments);
     }
