@@ -4,6 +4,8 @@ namespace Kv.Server.Configuration;
 /// there these settings count for nothing, and cannot be wrong.</summary>
 internal static class BootstrapRules
 {
+    private static readonly string[] Discoveries = ["discovery", "discovery-srv", "discovery-endpoints"];
+
     /// <summary>The members by the order in which they are first named; a name may repeat, once for each URL.</summary>
     public static IReadOnlyList<InitialMember> ReadMembers(string text, List<string> faults)
     {
@@ -25,16 +27,61 @@ internal static class BootstrapRules
                 members[index].Urls.Add(url);
         }
 
-        return [.. members.Select(member => new InitialMember(member.Name, [.. member.Urls.Distinct()]))];
+        return [.. members.Select(member => new InitialMember(member.Name, NodeUrl.Sort(member.Urls)))];
     }
 
     /// <summary>Adds what keeps a member without data from starting.</summary>
-    public static void Check(BootstrapSettings bootstrap, MemberSettings member, List<string> faults) =>
-        CheckOwn(bootstrap.Members, member.Name, member.AdvertisePeerUrls, faults);
+    public static void Check(Settings settings, NodeConfiguration configuration)
+    {
+        // If these flags were ignored, each machine would form a cluster of its own and accept writes.
+        string[] discoveries = [.. Discoveries.Where(name => !settings.IsDefault(name))];
+        settings.Faults.AddRange(discoveries.Select(name =>
+            $"--{name} is not supported for a member without data; list the members in --initial-cluster instead"));
+        if (!settings.IsDefault("proxy"))
+            settings.Faults.Add("--proxy is not supported; use the 'gateway start' command to forward connections");
+        if (discoveries.Length > 0 || !settings.AreSound("name", "initial-cluster", "initial-advertise-peer-urls"))
+            return;
 
-    /// <summary>Adds what is wrong with the members if one of them is this one.</summary>
+        var faults = new List<string>();
+        IReadOnlyList<InitialMember> members = ReadMembers(settings.Text("initial-cluster"), faults);
+        IReadOnlyList<NodeUrl> advertised = configuration.Member.AdvertisePeerUrls;
+
+        // A joining member is identified by its entry alone. Host names are compared later, in CompareAsync.
+        if (FindOwn(members, configuration.Member.Name, faults) is { } own && configuration.Bootstrap.IsNewCluster)
+        {
+            var literal = new PeerAddresses();
+            if (own.PeerUrls.Concat(advertised).All(literal.IsKnown) && !literal.AreSame(own.PeerUrls, advertised))
+                faults.Add(Mismatch(own, advertised));
+        }
+
+        settings.AddFaults("initial-cluster", faults);
+    }
+
+    /// <summary>Adds what is wrong with the members if one of them is this one. May block on DNS.</summary>
     public static void CheckOwn(
         IReadOnlyList<InitialMember> members, string name, IReadOnlyList<NodeUrl> advertised, List<string> faults)
+    {
+        if (FindOwn(members, name, faults) is not { } own)
+            return;
+        if (CompareAsync(own, advertised, CancellationToken.None).GetAwaiter().GetResult() is { } mismatch)
+            faults.Add(mismatch);
+    }
+
+    /// <summary>Describes how a member's entry differs from its advertised URLs; null if they match.</summary>
+    public static async Task<string?> CompareAsync(
+        InitialMember own, IReadOnlyList<NodeUrl> advertised, CancellationToken cancelled)
+    {
+        NodeUrl[] differing = [.. own.PeerUrls.Except(advertised), .. advertised.Except(own.PeerUrls)];
+        if (differing.Length == 0)
+            return null;
+        PeerAddresses addresses = await PeerAddresses.ResolveAsync(differing, cancelled);
+        if (addresses.AreSame(own.PeerUrls, advertised))
+            return null;
+        NodeUrl? unknown = differing.FirstOrDefault(url => !addresses.IsKnown(url));
+        return Mismatch(own, advertised) + (unknown is null ? "" : $" (failed to resolve {unknown.Host})");
+    }
+
+    private static InitialMember? FindOwn(IReadOnlyList<InitialMember> members, string name, List<string> faults)
     {
         foreach (var twin in members.SelectMany(each => each.PeerUrls).GroupBy(url => url))
         {
@@ -45,13 +92,8 @@ internal static class BootstrapRules
         var own = members.FirstOrDefault(each => each.Name == name);
         if (own is null)
             faults.Add($"couldn't find local name \"{name}\" in the initial cluster configuration");
-        else if (!Addresses(own.PeerUrls).SetEquals(Addresses(advertised)))
-            faults.Add(Mismatch(own, advertised));
+        return own;
     }
-
-    /// <summary>The one host name whose address is certain without asking a name server.</summary>
-    private static HashSet<NodeUrl> Addresses(IEnumerable<NodeUrl> urls) =>
-        [.. urls.Select(url => url.Host == "localhost" ? url with { Host = "127.0.0.1" } : url)];
 
     private static string Mismatch(InitialMember own, IReadOnlyList<NodeUrl> advertised)
     {

@@ -33,6 +33,20 @@ internal static class CommandLineReader
         return true;
     }
 
+    /// <summary>The arguments for the log, without the values of secret flags.</summary>
+    public static IEnumerable<string> HideSecrets(IEnumerable<string> arguments)
+    {
+        Flag? awaitsValue = null;
+        foreach (string argument in arguments)
+        {
+            (string name, string? text) = argument.StartsWith('-') ? Split(argument) : ("", null);
+            Flag? secret = FlagTable.Find(name) is { IsSecret: true } flag ? flag : null;
+            yield return awaitsValue?.Show(argument)
+                ?? (secret is null || text is null ? argument : $"--{name}={secret.Show(text)}");
+            awaitsValue = text is null ? secret : null;
+        }
+    }
+
     private static (string Name, string? Text) Split(string argument)
     {
         string body = argument.StartsWith("--", StringComparison.Ordinal) ? argument[2..] : argument[1..];

@@ -5,8 +5,11 @@ namespace Kv.Server.Configuration;
 /// <summary>What came of reading: start, or print something and exit, or refuse.</summary>
 public abstract record ConfigurationOutcome
 {
-    public sealed record Start(NodeConfiguration Configuration, IReadOnlyList<ConfigurationNotice> Notices)
-        : ConfigurationOutcome;
+    /// <param name="Summary">The effective settings, as log fields.</param>
+    public sealed record Start(
+        NodeConfiguration Configuration,
+        IReadOnlyList<ConfigurationNotice> Notices,
+        IReadOnlyList<KeyValuePair<string, object?>> Summary) : ConfigurationOutcome;
 
     /// <summary>Help or version: exit code 0.</summary>
     public sealed record Print(string Output, string Error) : ConfigurationOutcome;
@@ -28,6 +31,9 @@ public sealed record ConfigurationSources(
     /// <summary>The bytes of a file; throws as <see cref="ReadFile"/> does.</summary>
     public Func<string, byte[]> ReadBytes { get; init; } = File.ReadAllBytes;
 
+    /// <summary>Returns the machine's address, or null if it has no default route.</summary>
+    public Func<string?> FindDefaultHost { get; init; } = DefaultHost.Find;
+
     /// <summary>The name that the program was started by.</summary>
     public string Program { get; init; } = InvokedName.Own;
 }
@@ -45,23 +51,26 @@ public static class ConfigurationReader
             return new ConfigurationOutcome.Print(ProductText.Version(), "");
 
         ReadBeyondFlags(settings, sources);
+        settings.Notices.AddRange(FlagNotices.Of(settings));
+        ValueFallbacks.Apply(settings);
         ConfigurationRules.Check(settings);
+        DefaultHost.Apply(settings, sources.FindDefaultHost);
         var configuration = SettingsBinder.Bind(settings);
         configuration = configuration with
         {
             Auth = configuration.Auth with { Jwt = TokenRules.Read(settings, sources.ReadBytes) },
             Telemetry = TelemetryBinder.Bind(settings, sources.Environment),
         };
-        bool isJudged = settings.AreSound("name", "initial-cluster", "initial-advertise-peer-urls");
-        if (isJudged && !sources.HasData(configuration.Storage))
-            BootstrapRules.Check(configuration.Bootstrap, configuration.Member, settings.Faults);
+        bool hasData = sources.HasData(configuration.Storage);
+        if (!hasData)
+            BootstrapRules.Check(settings, configuration);
         TlsRules.Check(settings, configuration.Tls, configuration.Member);
         TlsRules.CheckFiles(configuration.Tls, configuration.Member, sources.ReadBytes, settings.Faults);
-        AddNotices(settings);
         TlsRules.AddNotices(configuration.Tls, configuration.Member, settings.Notices);
         return settings.Faults.Count > 0
             ? Refusal(settings, sources.Program)
-            : new ConfigurationOutcome.Start(configuration, settings.Notices);
+            : new ConfigurationOutcome.Start(
+                configuration, settings.Notices, new StartSummary(settings, configuration, hasData).ToFields());
     }
 
     private static void ReadBeyondFlags(Settings settings, ConfigurationSources sources)
@@ -75,7 +84,7 @@ public static class ConfigurationReader
             return;
         }
 
-        settings.Clear();
+        settings.BeginFile();
         settings.Notices.Add(new(
             LogLevel.Information,
             "loaded server configuration, other configuration command line flags and environment variables will be " +
@@ -92,45 +101,12 @@ public static class ConfigurationReader
         }
     }
 
-    private static void AddNotices(Settings settings)
-    {
-        foreach (var flag in settings.Changed())
-        {
-            if (flag.State == FlagState.Removed)
-            {
-                string message = $"flag \"-{flag.Name}\" is no longer supported - ignoring";
-                settings.Notices.Add(new(LogLevel.Warning, message));
-            }
-            else if (flag.State == FlagState.Former)
-            {
-                string message = $"flag \"-{flag.Name}\" was renamed after etcd 3.5";
-                settings.Notices.Add(new(LogLevel.Warning, message, "use-instead", $"--{flag.Successor}"));
-            }
-            else if (flag.State == FlagState.Ignored)
-            {
-                string message = $"flag \"-{flag.Name}\" has no effect";
-                settings.Notices.Add(new(LogLevel.Warning, message, "reason", flag.Reason));
-            }
-        }
-
-        const long RecommendedRequestBytesMax = 10 * 1024 * 1024;
-        if (settings.Integer("max-request-bytes") > RecommendedRequestBytesMax)
-        {
-            settings.Notices.Add(new(
-                LogLevel.Warning, "exceeded recommended request limit", "max-request-bytes",
-                settings.Text("max-request-bytes")));
-        }
-
-        if (settings.Switch("unsafe-no-fsync"))
-            settings.Notices.Add(new(LogLevel.Warning, "unsafe-no-fsync: a crash will lose acknowledged writes"));
-    }
-
     private static ConfigurationOutcome.Refuse Refusal(Settings settings, string program)
     {
         string head = settings.Faults.Count == 1
             ? $"{program}: invalid configuration:"
             : $"{program}: invalid configuration ({settings.Faults.Count} errors):";
-        string faults = string.Concat(settings.Faults.Select(fault => $"  {fault}\n"));
+        string faults = string.Concat(settings.LocatedFaults().Select(fault => $"  {fault}\n"));
         return new ConfigurationOutcome.Refuse($"{head}\n{faults}See '{program} --help'.\n");
     }
 }

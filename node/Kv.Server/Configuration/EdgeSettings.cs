@@ -7,13 +7,34 @@ namespace Kv.Server.Configuration;
 
 public sealed record LogSettings
 {
+    public const string Journal = "systemd/journal";
+
     public required LogLevel Level { get; init; }
 
     /// <summary>Whether lines are JSON, or else columns for people.</summary>
     public required bool IsJson { get; init; }
 
-    /// <summary><c>stderr</c>, <c>stdout</c> or paths.</summary>
+    /// <summary><c>stderr</c>, <c>stdout</c>, <see cref="Journal"/> or paths.</summary>
     public required IReadOnlyList<string> Outputs { get; init; }
+
+    /// <summary>Null if the log file is not rotated.</summary>
+    public LogRotation? Rotation { get; init; }
+}
+
+public sealed record LogRotation
+{
+    public long FileBytesMax { get; init; } = 100 << 20;
+
+    /// <summary>The age at which a backup is deleted; 0 means no limit.</summary>
+    public int DaysMax { get; init; }
+
+    /// <summary>The number of backups to keep; 0 means no limit.</summary>
+    public int BackupsMax { get; init; }
+
+    /// <summary>Whether the names of backups have the local time instead of UTC.</summary>
+    public bool UsesLocalTime { get; init; }
+
+    public bool Compresses { get; init; }
 }
 
 /// <summary>Who may speak plain HTTP with us. A lone <c>*</c> lets everybody.</summary>

@@ -21,8 +21,9 @@ internal static class EnvironmentReader
                 continue;
 
             // The value is not told: an unknown variable may well hold a password.
-            if (!ByVariable.TryGetValue(variable, out var flag) || flag.Name == "version")
-                settings.Notices.Add(Notice(LogLevel.Warning, "unrecognized environment variable", variable));
+            Flag? flag = ByVariable.GetValueOrDefault(variable);
+            if (flag is null or { Name: "version" } or { State: FlagState.Removed })
+                settings.Notices.Add(Unrecognized(variable));
             else if (settings.IsGiven(flag.Name))
                 settings.Faults.Add(Shadowed(variable));
             else
@@ -33,12 +34,14 @@ internal static class EnvironmentReader
     private static void Give(Settings settings, Flag flag, string text)
     {
         settings.Give(flag, text, SettingOrigin.Environment);
-        settings.Notices.Add(
-            Notice(LogLevel.Information, "recognized and used environment variable", flag.EnvironmentName));
+        settings.Notices.Add(new(
+            LogLevel.Information,
+            "recognized and used environment variable",
+            [new("variable-name", flag.EnvironmentName), new("variable-value", flag.Show(text))]));
     }
 
-    private static ConfigurationNotice Notice(LogLevel level, string message, string variable) =>
-        new(level, message, "environment-variable", variable);
+    private static ConfigurationNotice Unrecognized(string variable) =>
+        new(LogLevel.Warning, "unrecognized environment variable", "environment-variable", variable);
 
     private static string Shadowed(string variable) =>
         $"conflicting environment variable \"{variable}\" is shadowed by corresponding command-line flag " +

@@ -26,6 +26,7 @@ public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
         new(InitialCorruptCheck, Alpha, IsOn: true),
         new("LeaseCheckpoint", Alpha, IsOn: false),
         new("LeaseCheckpointPersist", Alpha, IsOn: false),
+        new("PriorityRequest", Alpha, IsOn: false),
         new("SetMemberLocalAddr", Alpha, IsOn: false),
         new("StopGRPCServiceOnDefrag", Alpha, IsOn: false),
         new("TxnModeWriteWithSharedBuffer", Beta, IsOn: true),
@@ -49,6 +50,7 @@ public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
         ("FastLeaseKeepAlive", "lease renewals always use the fast path"),
         ("LeaseCheckpoint", "the remaining TTL of long leases is always replicated"),
         ("LeaseCheckpointPersist", "the remaining TTL of long leases is always persisted"),
+        ("PriorityRequest", "lease revocations are always exempt from the limit on requests in flight"),
         ("SetMemberLocalAddr", "the operating system chooses the source address of peer connections"),
         ("StopGRPCServiceOnDefrag", "a member keeps serving requests during defragmentation"),
         ("TxnModeWriteWithSharedBuffer", "kv-node has no shared transaction buffer"),
@@ -59,16 +61,17 @@ public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
     internal static FeatureGates Read(Settings settings)
     {
         string text = settings.Text(Name);
-        FeatureGates gates = Read(text, settings.Faults);
+        var faults = new List<string>();
+        FeatureGates gates = Read(text, faults);
+        settings.AddFaults(Name, faults);
         foreach ((string flag, string gate) in Former.Where(pair => settings.IsGiven(pair.Flag)))
         {
             bool isOn = settings.Switch(flag);
-            if (text.Contains(gate, StringComparison.Ordinal))
-            {
-                settings.Faults.Add(
-                    $"cannot specify both flags: --{flag}={settings.Text(flag)} and --{Name}={gate} at the same time");
-            }
-
+            bool isOverridden = text.Split([',', '='], StringSplitOptions.TrimEntries).Contains(gate);
+            string successor = $"{Name}={gate}" + (isOverridden ? "" : $"={settings.Text(flag)}");
+            settings.Notices.Add(FlagNotices.Renamed(flag, successor, isOverridden));
+            if (isOverridden)
+                continue;
             gates = new FeatureGates(
                 [.. gates.All.Select(each => each.Name == gate ? each with { IsOn = isOn } : each)]);
         }
@@ -98,7 +101,8 @@ public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
         var given = new Dictionary<string, bool>(StringComparer.Ordinal);
         foreach (string pair in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            (string name, string? value) = pair.Split('=', 2) is [var left, var right] ? (left, right) : (pair, null);
+            (string name, string? value) =
+                pair.Split('=', 2) is [var left, var right] ? (left.Trim(), right.Trim()) : (pair, null);
             if (!Defaults.Any(gate => gate.Name == name))
                 faults.Add($"invalid value \"{text}\" for flag -feature-gates: unrecognized feature gate: {name}");
             else if (value is null)

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
 using YamlDotNet.Core;
-using YamlDotNet.RepresentationModel;
 
 namespace Kv.Server.Configuration;
 
@@ -16,93 +15,125 @@ namespace Kv.Server.Configuration;
 /// </code></summary>
 internal sealed class FileReader(string path, Settings settings)
 {
-    // Keys of older etcd: it ignores them, so their files go on working.
-    private static readonly HashSet<string> Obsolete = new(StringComparer.Ordinal)
-    {
-        "debug", "discovery-proxy", "enable-v2", "log-package-levels", "proxy", "proxy-dial-timeout",
-        "proxy-failure-wait", "proxy-read-timeout", "proxy-refresh-interval", "proxy-write-timeout",
-    };
+    private const string ClientSection = "client-transport-security";
+    private const string PeerSection = "peer-transport-security";
+    private const string DiscoverySection = "discovery-config";
+    private const string SocketSection = "socket-options";
 
     /// <summary>Takes all settings of the file whose text is <paramref name="yaml"/>.</summary>
     public void Read(string yaml)
     {
-        var stream = new YamlStream();
         try
         {
-            stream.Load(new StringReader(yaml));
+            YamlValue? root = new YamlValueReader(yaml).Read();
+            if (root is YamlValue.Mapping mapping)
+                ReadSection(mapping, "");
+            else if (root is { IsNull: false })
+                settings.Faults.Add($"{Place(root.Line)}: expected a YAML mapping of flag names to values");
         }
         catch (YamlException fault)
         {
-            settings.Faults.Add($"{Place(fault.Start)}: {fault.Message}");
-            return;
+            // The error spans from the start of a token to where scanning stopped. For a quote or a colon that is
+            // missing, the start is the useful end.
+            bool isUnfinished = fault.Message.Contains("quoted scalar", StringComparison.Ordinal)
+                || fault.Message.Contains("simple key", StringComparison.Ordinal);
+            settings.Faults.Add($"{Place((isUnfinished ? fault.Start : fault.End).Line)}: {fault.Message}");
         }
-
-        if (stream.Documents.Count == 0)
-            return;
-        if (stream.Documents[0].RootNode is YamlMappingNode root)
-            ReadSection(root, "");
-        else if (!IsNull(stream.Documents[0].RootNode))
-            settings.Faults.Add($"{path}: expected a YAML mapping of flag names to values");
     }
 
-    private void ReadSection(YamlMappingNode section, string name)
+    private void ReadSection(YamlValue.Mapping mapping, string section)
     {
-        foreach ((var keyNode, var valueNode) in section.Children)
+        // As in etcd, keys are not case-sensitive.
+        foreach (var pairs in mapping.Pairs.GroupBy(pair => pair.Key.Value.ToLowerInvariant()))
         {
-            string key = (keyNode as YamlScalarNode)?.Value ?? "";
-            bool isSection = key is "client-transport-security" or "peer-transport-security" or "discovery-config";
-            if (IsNull(valueNode))
+            foreach ((YamlValue.Text earlier, _) in pairs.SkipLast(1))
+                Warn("configuration key is set again later; the last value applies", earlier);
+            (YamlValue.Text key, YamlValue value) = pairs.Last();
+            if (value.IsNull)
                 continue;
-            if (name.Length == 0 && isSection && valueNode is YamlMappingNode nested)
-                ReadSection(nested, key);
-            else if (FlagTable.Find(FlagName(name, key)) is { State: not (FlagState.Removed or FlagState.Gone) } flag)
-                Give(flag, valueNode);
-            else if (Obsolete.Contains(key))
-                settings.Notices.Add(new(LogLevel.Warning, "configuration key is obsolete and ignored", "key", key));
+            if (section.Length > 0 || !IsSection(pairs.Key))
+                ReadKey(FlagName(section, pairs.Key), key, value);
+            else if (value is YamlValue.Mapping nested)
+                ReadSection(nested, pairs.Key);
             else
-                settings.Faults.Add(Unknown(keyNode, name, key));
+                settings.Faults.Add($"{Place(key.Line)}: {pairs.Key} must be a mapping");
         }
     }
 
-    private void Give(Flag flag, YamlNode node)
+    private void ReadKey(string name, YamlValue.Text key, YamlValue value)
     {
-        string? text = node switch
+        if (FlagTable.Find(name) is not { Name: not ("version" or "config-file") } flag)
         {
-            YamlScalarNode scalar => scalar.Value,
-            YamlSequenceNode list when list.All(item => item is YamlScalarNode) =>
-                string.Join(',', list.Select(item => ((YamlScalarNode)item).Value)),
-            _ => null,
-        };
-        if (text is null)
-        {
-            settings.Faults.Add($"{Place(node.Start)}: {flag.Name} must be a single value or a list");
-            return;
+            string? nearest = FlagTable.Nearest(name);
+            Warn("unrecognized configuration key is ignored", key, nearest == name ? null : nearest);
         }
+        else if (ToText(flag, value) is not { } text)
+        {
+            settings.Faults.Add($"{Place(value.Line)}: {flag.Name} must be a single value or a list");
+        }
+        else if (!MeansDefault(flag, text))
+        {
+            settings.Give(flag, text, SettingOrigin.File, Place(value.Line));
+        }
+    }
+
+    private static bool IsSection(string key) =>
+        key is ClientSection or PeerSection or DiscoverySection or SocketSection;
+
+    private static bool MeansDefault(Flag flag, string text) => text.Length == 0
+        ? flag.Kind == FlagKind.Urls || flag.Choices.Count > 0
+        : (flag.Name, text) is ("self-signed-cert-validity", "0");
+
+    /// <summary>The value as it would be written on the command line, or null if it is nested.</summary>
+    private static string? ToText(Flag flag, YamlValue value) => (value, flag.Kind) switch
+    {
+        (YamlValue.Text text, FlagKind.Switch) => text.Value.ToLowerInvariant() switch
+        {
+            "y" or "yes" or "on" => "true",
+            "n" or "no" or "off" => "false",
+            _ => text.Value,
+        },
+        (YamlValue.Text text, FlagKind.Number or FlagKind.Count) => ToInteger(text.Value) ?? text.Value,
 
         // A bare number for a duration is nanoseconds: that is how Go's JSON reads it, so etcd's files hold it.
-        bool isNanoseconds = flag.Kind == FlagKind.Duration &&
-            long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _);
-        settings.Give(flag, isNanoseconds ? text + "ns" : text, SettingOrigin.File, Place(node.Start));
+        (YamlValue.Text text, FlagKind.Duration) => ToInteger(text.Value) is { } number ? $"{number}ns" : text.Value,
+        (YamlValue.Text text, _) => text.Value,
+        (YamlValue.Sequence list, _) when list.Items.All(item => item is YamlValue.Text) =>
+            string.Join(',', list.Items.Cast<YamlValue.Text>().Select(item => item.Value)),
+        _ => null,
+    };
+
+    // Helm writes large numbers with an exponent, such as 8.589934592e+09.
+    private static string? ToInteger(string text)
+    {
+        string digits = text.Replace("_", "", StringComparison.Ordinal);
+        if (FlagText.TryParseInteger(digits, out Int128 integer))
+            return integer.ToString(CultureInfo.InvariantCulture);
+        bool isNumber = decimal.TryParse(digits, NumberStyles.Float, CultureInfo.InvariantCulture, out decimal number);
+        return isNumber && decimal.IsInteger(number) ? number.ToString("0", CultureInfo.InvariantCulture) : null;
     }
 
     private static string FlagName(string section, string key) => (section, key) switch
     {
-        ("client-transport-security", "allowed-cn") => "client-cert-allowed-cn",
-        ("client-transport-security", "allowed-hostname") => "client-cert-allowed-hostname",
-        ("peer-transport-security", "allowed-cn") => "peer-cert-allowed-cn",
-        ("peer-transport-security", "allowed-hostname") => "peer-cert-allowed-hostname",
-        ("peer-transport-security", _) => $"peer-{key}",
-        _ => key,
+        ("", "experimental-snapshot-catch-up-entries") => "experimental-snapshot-catchup-entries",
+        ("", _) => key,
+        (ClientSection, "allowed-cn" or "allowed-hostname") => $"client-cert-{key}",
+
+        // etcd ignores a key such as "name" that is indented into this section by mistake.
+        (ClientSection, _) => FlagTable.Find(key) is null or { Group: "Security" } ? key : $"client-{key}",
+        (PeerSection, "allowed-cn" or "allowed-hostname") => $"peer-cert-{key}",
+        (PeerSection, _) => $"peer-{key}",
+        (SocketSection, _) => $"socket-{key}",
+        _ => key.StartsWith("discovery-", StringComparison.Ordinal) ? key : $"discovery-{key}",
     };
 
-    private string Unknown(YamlNode node, string section, string key)
+    private void Warn(string message, YamlValue.Text key, string? nearest = null)
     {
-        string hint = FlagTable.Nearest(FlagName(section, key)) is { } nearest ? $" (did you mean {nearest}?)" : "";
-        return $"{Place(node.Start)}: unknown key \"{key}\"{hint}";
+        List<KeyValuePair<string, object?>> fields = [new("key", key.Value), new("at", Place(key.Line))];
+        if (nearest is not null)
+            fields.Add(new("did-you-mean", nearest));
+        settings.Notices.Add(new(LogLevel.Warning, message, fields));
     }
 
-    private string Place(Mark mark) => string.Create(CultureInfo.InvariantCulture, $"{path}:{mark.Line}");
-
-    private static bool IsNull(YamlNode node) =>
-        node is YamlScalarNode { Style: ScalarStyle.Plain, Value: null or "" or "~" or "null" };
+    private string Place(long line) => string.Create(CultureInfo.InvariantCulture, $"{path}:{line}");
 }

@@ -30,16 +30,17 @@ public enum FlagState
     /// <summary>Accepted, and said to be without effect: nobody is less safe for it.</summary>
     Ignored,
 
-    /// <summary>Refused, unless it asks for the default: to go on without it would surprise.</summary>
+    /// <summary>Selects a way to find the cluster that kv-node lacks. Ignored if the member has data, refused
+    /// otherwise.</summary>
     Unsupported,
 
     /// <summary>etcd itself has given it up and accepts it still.</summary>
     Removed,
 
-    /// <summary>What etcd 3.5 calls another flag.</summary>
+    /// <summary>An older name of another flag.</summary>
     Former,
 
-    /// <summary>Of etcd 3.5 and gone since, with what it was for; refused, unless it asks for the default.</summary>
+    /// <summary>Removed from etcd after 3.4 or 3.5, together with its feature. Accepted with a warning.</summary>
     Gone,
 }
 
@@ -63,4 +64,7 @@ public sealed record Flag(string Group, string Name, FlagKind Kind, string Defau
 
     public string EnvironmentName { get; } =
         FlagTable.EnvironmentPrefix + Name.ToUpperInvariant().Replace('-', '_');
+
+    /// <summary>A value of this flag as it may appear in a message.</summary>
+    public string Show(string text) => IsSecret && text.Length > 0 ? "..." : text;
 }

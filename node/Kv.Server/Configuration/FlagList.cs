@@ -3,7 +3,6 @@ namespace Kv.Server.Configuration;
 /// <summary>The rows of <see cref="FlagTable"/>, in the order in which they are shown.</summary>
 internal static class FlagList
 {
-    private const string Rotated = "log to stderr, or rotate the log file with an external tool that truncates it";
     private const string Rotation =
         """{"maxsize":100,"maxage":0,"maxbackups":0,"localtime":false,"compress":false}""";
 
@@ -14,14 +13,15 @@ internal static class FlagList
         "vv",
     ];
 
-    // Called experimental-... by etcd 3.5 and 3.6.
+    // Called experimental-... by etcd 3.4, 3.5 or 3.6.
     private static readonly string[] FormerlyExperimental =
     [
         "bootstrap-defrag-threshold-megabytes", "compaction-batch-limit", "compaction-sleep-interval",
         "distributed-tracing-address", "distributed-tracing-instance-id", "distributed-tracing-sampling-rate",
         "distributed-tracing-service-name", "downgrade-check-time", "enable-distributed-tracing", "max-learners",
         "memory-mlock", "snapshot-catchup-entries", "warning-apply-duration", "warning-unary-request-duration",
-        "watch-progress-notify-interval",
+        "watch-progress-notify-interval", "corrupt-check-time", "compact-hash-check-time",
+        "peer-skip-client-san-verification", "backend-bbolt-freelist-type",
     ];
 
     private static readonly Flag[] Present =
@@ -42,8 +42,8 @@ internal static class FlagList
     public static readonly Flag[] Rows =
     [
         .. Present,
-        .. Group("Renamed since etcd 3.5", FormerFlags()),
-        .. Group("Removed with API v2", GoneFlags()),
+        .. Group("Renamed", [.. FormerlyExperimental.Select(Experimental), Former("log-output", "log-outputs")]),
+        .. Group("Removed from etcd", GoneFlags()),
         .. Group("Obsolete", RemovedFlags()),
     ];
 
@@ -96,7 +96,7 @@ internal static class FlagList
         Number("backend-batch-limit", "0",
             "Maximum number of changes in one commit to the database file; 0 means 10000."),
         Text("backend-bbolt-freelist-type", "map",
-            "Data structure that tracks free pages: map or array.").OneOf("map", "array")
+            "Data structure that tracks free pages: map or array.")
             .Ignored("kv-node has only one free list type"),
         Count("bootstrap-defrag-threshold-megabytes", "0",
             "Defragment at start-up if that would free at least this many megabytes.")
@@ -160,29 +160,29 @@ internal static class FlagList
             "How often to check whether a downgrade has finished; 0 disables the check."),
         Text("v2-deprecation", "write-only", "If the data directory holds API v2 keys, kv-node refuses to start. Set "
             + "write-only-drop-data or gone to start anyway and drop the keys.")
-            .OneOf("not-yet", "write-only", "write-only-drop-data", "gone"),
+            .OneOf("not-yet", "write-only", "write-only-skip-check", "write-only-drop-data", "gone"),
     ];
 
     private static Flag[] DiscoveryFlags() =>
     [
         List("discovery-endpoints", "",
             "Endpoints of the discovery service, an etcd cluster through which members find each other.").Unsupported(),
-        Text("discovery-token", "", "Name under which the members register with the discovery service.").Unsupported(),
-        Duration("discovery-dial-timeout", "2s", "Timeout for connecting to the discovery service.").Unsupported(),
-        Duration("discovery-request-timeout", "5s", "Timeout for requests to the discovery service.").Unsupported(),
-        Duration("discovery-keepalive-time", "2s", "How often to ping the discovery service.").Unsupported(),
-        Duration("discovery-keepalive-timeout", "6s", "Timeout for pings to the discovery service.").Unsupported(),
-        Switch("discovery-insecure-transport", "true", "Connect to the discovery service without TLS.").Unsupported(),
+        Text("discovery-token", "", "Name under which the members register with the discovery service.").Discovery(),
+        Duration("discovery-dial-timeout", "2s", "Timeout for connecting to the discovery service.").Discovery(),
+        Duration("discovery-request-timeout", "5s", "Timeout for requests to the discovery service.").Discovery(),
+        Duration("discovery-keepalive-time", "2s", "How often to ping the discovery service.").Discovery(),
+        Duration("discovery-keepalive-timeout", "6s", "Timeout for pings to the discovery service.").Discovery(),
+        Switch("discovery-insecure-transport", "true", "Connect to the discovery service without TLS.").Discovery(),
         Switch("discovery-insecure-skip-tls-verify", "false",
-            "Do not verify the discovery service's certificate.").Unsupported(),
-        Text("discovery-cert", "", "Client certificate for the discovery service.").Unsupported(),
-        Text("discovery-key", "", "Private key for --discovery-cert.").Unsupported(),
-        Text("discovery-cacert", "", "CA bundle for verifying the discovery service.").Unsupported(),
-        Text("discovery-user", "", "User name for the discovery service.").Unsupported() with { IsSecret = true },
-        Text("discovery-password", "", "Password for --discovery-user.").Unsupported() with { IsSecret = true },
-        Text("discovery-fallback", "exit", "What to do if discovery fails.").OneOf("exit").Unsupported(),
+            "Do not verify the discovery service's certificate.").Discovery(),
+        Text("discovery-cert", "", "Client certificate for the discovery service.").Discovery(),
+        Text("discovery-key", "", "Private key for --discovery-cert.").Discovery(),
+        Text("discovery-cacert", "", "CA bundle for verifying the discovery service.").Discovery(),
+        Text("discovery-user", "", "User name for the discovery service.").Discovery() with { IsSecret = true },
+        Text("discovery-password", "", "Password for --discovery-user.").Discovery() with { IsSecret = true },
+        Text("discovery-fallback", "exit", "What to do if discovery fails.").OneOf("exit", "proxy").Discovery(),
         Text("discovery-srv", "", "Domain whose DNS SRV records list the members.").Unsupported(),
-        Text("discovery-srv-name", "", "Suffix of the SRV record names.").Unsupported(),
+        Text("discovery-srv-name", "", "Suffix of the SRV record names.").Discovery(),
     ];
 
     private static Flag[] SecurityFlags() =>
@@ -226,8 +226,6 @@ internal static class FlagList
             "Comma-separated TLS 1.2 cipher suites to allow. If empty, the system's defaults apply."),
         Switch("peer-skip-client-san-verification", "false",
             "Do not check that a connecting member's address matches its certificate."),
-        Switch("experimental-peer-skip-client-san-verification", "false",
-            "The etcd 3.5 name of --peer-skip-client-san-verification."),
         Text("tls-min-version", "TLS1.2",
             "Lowest TLS version to allow: TLS1.2 or TLS1.3.").OneOf("", "TLS1.2", "TLS1.3"),
         Text("tls-max-version", "", "Highest TLS version to allow: TLS1.2 or TLS1.3.").OneOf("", "TLS1.2", "TLS1.3"),
@@ -245,7 +243,7 @@ internal static class FlagList
     [
         Text("auto-compaction-mode", "periodic",
             "Whether --auto-compaction-retention is a duration (periodic) or a number of revisions (revision).")
-            .OneOf("periodic", "revision"),
+            .OneOf("", "periodic", "revision"),
         Text("auto-compaction-retention", "0",
             "How much history to keep: a duration in periodic mode (a plain number means hours), or a number of " +
             "revisions in revision mode. 0 disables automatic compaction."),
@@ -275,27 +273,26 @@ internal static class FlagList
             "The etcd 3.5 flag for the feature gate StopGRPCServiceOnDefrag."),
         Switch("experimental-txn-mode-write-with-shared-buffer", "true",
             "The etcd 3.5 flag for the feature gate TxnModeWriteWithSharedBuffer."),
-        Duration("experimental-corrupt-check-time", "0s", "The etcd 3.5 name of --corrupt-check-time."),
-        Duration("experimental-compact-hash-check-time", "1m", "The etcd 3.5 name of --compact-hash-check-time."),
     ];
 
     private static Flag[] LogFlags() =>
     [
-        Text("logger", "zap", "Logger to use; must be zap.").OneOf("zap").Ignored("kv-node has only one logger"),
-        List("log-outputs", "default", "Comma-separated log destinations: default, stderr, stdout or file paths."),
-        Text("log-level", "info",
-            "Lowest level to log: debug, info, warn, error, panic or " +
-            "fatal.").OneOf("debug", "info", "warn", "error", "panic", "fatal"),
-        Text("log-format", "json", "Format of log lines: json or console.").OneOf("json", "console"),
-        Switch("enable-log-rotation", "false", "Rotate log files.").Unsupported(Rotated),
-        Text("log-rotation-config-json", Rotation, "Log rotation settings, as JSON.").Unsupported(Rotated),
+        Text("logger", "zap", "Logger to use: zap or capnslog.").OneOf("", "zap", "capnslog")
+            .Ignored("kv-node has only one logger"),
+        List("log-outputs", "default",
+            "Comma-separated log destinations: default, stderr, stdout, systemd/journal or file paths."),
+        Text("log-level", "info", "Lowest level to log: debug, info, warn, error, panic or fatal."),
+        Text("log-format", "json", "Format of log lines: json or console.").OneOf("", "json", "console"),
+        Switch("enable-log-rotation", "false", "Rotate the log file. --log-outputs must name exactly one file."),
+        Text("log-rotation-config-json", Rotation,
+            "Log rotation settings, as JSON: the file size in MiB, and for how many days and how many old files to " +
+            "keep (0 means no limit)."),
     ];
 
     private static Flag[] MetricFlags() =>
     [
         Text("metrics", "basic",
-            "Which metrics to export: basic, or extensive to add histograms of gRPC call " +
-            "durations.").OneOf("basic", "extensive"),
+            "Which metrics to export: basic, or extensive to add histograms of gRPC call durations."),
         Switch("enable-pprof", "false", "Serve Go profiling data.").Ignored("kv-node is not a Go program"),
         Switch("enable-distributed-tracing", "false", "Export traces over OTLP."),
         Text("distributed-tracing-address", "localhost:4317", "Address (host:port) of the OTLP gRPC collector."),
@@ -313,22 +310,27 @@ internal static class FlagList
         Switch("version", "false", "Print the version and exit."),
     ];
 
-    private static IEnumerable<Flag> FormerFlags() =>
-        from name in FormerlyExperimental
-        let now = Present.Single(flag => flag.Name == name)
-        select new Flag("", $"experimental-{name}", now.Kind, now.Default, $"The etcd 3.5 name of --{name}.")
+    private static Flag Experimental(string name) => Former($"experimental-{name}", name);
+
+    private static Flag Former(string name, string successor)
+    {
+        Flag now = Present.Single(flag => flag.Name == successor);
+        return new Flag("", name, now.Kind, now.Default, $"An older name of --{successor}.")
         {
             State = FlagState.Former,
-            Successor = name,
+            Successor = successor,
         };
+    }
 
     private static IEnumerable<Flag> GoneFlags() =>
     [
+        Switch("debug", "false", "Log at debug level.").Gone("use --log-level=debug"),
+        Text("log-package-levels", "", "Log levels of single Go packages.").Gone("use --log-level"),
         Switch("enable-v2", "false", "Serve API v2.").Gone(),
         Text("experimental-enable-v2v3", "", "Emulate API v2 on top of the v3 store.").Gone(),
-        Text("discovery", "", "URL of a v2 discovery service.").Gone(),
-        Text("discovery-proxy", "", "HTTP proxy for the v2 discovery service.").Gone(),
-        Text("proxy", "off", "Run as a proxy for API v2.").OneOf("off", "readonly", "on").Gone(),
+        Text("discovery", "", "URL of a v2 discovery service.").Unsupported(),
+        Text("discovery-proxy", "", "HTTP proxy for the v2 discovery service.").Gone() with { IsSecret = true },
+        Text("proxy", "off", "Run as a proxy for API v2.").OneOf("off", "readonly", "on").Unsupported(),
         Count("proxy-failure-wait", "5000", "Milliseconds for which the v2 proxy avoids a failed endpoint.").Gone(),
         Count("proxy-refresh-interval", "30000", "Milliseconds between the v2 proxy's endpoint refreshes.").Gone(),
         Count("proxy-dial-timeout", "1000", "Connect timeout of the v2 proxy, in milliseconds.").Gone(),
@@ -363,11 +365,13 @@ internal static class FlagList
     private static Flag Ignored(this Flag flag, string reason) =>
         flag with { State = FlagState.Ignored, Reason = reason };
 
-    private static Flag Unsupported(this Flag flag, string reason = "list the members in --initial-cluster instead") =>
-        flag with { State = FlagState.Unsupported, Reason = reason };
+    private static Flag Discovery(this Flag flag) => flag.Ignored("kv-node has no discovery");
 
-    private static Flag Gone(this Flag flag) =>
-        flag with { State = FlagState.Gone, Reason = "kv-node, like etcd 3.6, does not serve API v2" };
+    private static Flag Unsupported(this Flag flag) =>
+        flag with { State = FlagState.Unsupported, Reason = "a member that has data already knows its cluster" };
+
+    private static Flag Gone(this Flag flag, string reason = "kv-node, like etcd 3.6, does not serve API v2") =>
+        flag with { State = FlagState.Gone, Reason = reason };
 
     private static Flag OneOf(this Flag flag, params string[] choices) => flag with { Choices = choices };
 }

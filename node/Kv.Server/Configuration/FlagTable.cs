@@ -83,7 +83,7 @@ public static class FlagTable
     {
         FlagState.Implemented => "",
         FlagState.Ignored => $"no effect: {flag.Reason}",
-        FlagState.Unsupported => "not supported yet",
+        FlagState.Unsupported => "refused on a member without data",
         FlagState.Former => "renamed",
         FlagState.Gone => $"removed: {flag.Reason}",
         _ => "ignored, as in etcd",

@@ -12,10 +12,11 @@ internal static class FlagText
     public static string? FaultIn(Flag flag, string text) => flag.Kind switch
     {
         FlagKind.Switch => TryParseSwitch(text, out _) ? null : ParseError,
-        FlagKind.Number => FaultInInteger(text, long.MinValue),
-        FlagKind.Count => FaultInInteger(text, 0),
+        FlagKind.Number => FaultInInteger(text, long.MinValue, long.MaxValue),
+        FlagKind.Count => FaultInInteger(text, 0, ulong.MaxValue),
         FlagKind.Duration => GoDuration.TryParse(text, out _) ? null : ParseError,
         FlagKind.Urls => Split(text).Select(FaultInUrl).FirstOrDefault(fault => fault is not null),
+        _ when flag.Name == "log-level" => LogBinder.ToLevel(text) is null ? FaultInChoice(flag, text) : null,
         _ => flag.Choices.Count == 0 || flag.Choices.Contains(text) ? null : FaultInChoice(flag, text),
     };
 
@@ -28,7 +29,7 @@ internal static class FlagText
     public static long ToInteger(string text)
     {
         Invariant.Require(TryParseInteger(text, out Int128 value));
-        return (long)value;
+        return long.CreateSaturating(value);
     }
 
     public static TimeSpan ToDuration(string text)
@@ -37,8 +38,8 @@ internal static class FlagText
         return value;
     }
 
-    /// <summary>The URLs, each once, in the order given.</summary>
-    public static IReadOnlyList<NodeUrl> ToUrls(string text) => [.. Split(text).Select(ToUrl).Distinct()];
+    /// <summary>The URLs, each once, sorted.</summary>
+    public static IReadOnlyList<NodeUrl> ToUrls(string text) => NodeUrl.Sort(Split(text).Select(ToUrl));
 
     public static IReadOnlyList<string> ToList(string text) => [.. Split(text).Select(word => word.Trim()).Distinct()];
 
@@ -64,11 +65,11 @@ internal static class FlagText
         return url;
     }
 
-    private static string? FaultInInteger(string text, long min)
+    private static string? FaultInInteger(string text, long min, ulong max)
     {
         if (!TryParseInteger(text, out Int128 value) || (min == 0 && text.StartsWith('-')))
             return ParseError;
-        return value < min || value > long.MaxValue ? OutOfRange : null;
+        return value < min || value > max ? OutOfRange : null;
     }
 
     private static string FaultInChoice(Flag flag, string text) => flag.Name switch
@@ -88,8 +89,9 @@ internal static class FlagText
         return value || text is "0" or "f" or "F" or "FALSE" or "false" or "False";
     }
 
-    /// <summary>Decimal, or <c>0x</c>, <c>0o</c>, <c>0b</c> or <c>0</c> and digits of that base.</summary>
-    private static bool TryParseInteger(string text, out Int128 value)
+    /// <summary>Decimal, or <c>0x</c>, <c>0o</c>, <c>0b</c> or <c>0</c> and digits of that base. Single
+    /// underscores may separate the digits.</summary>
+    public static bool TryParseInteger(string text, out Int128 value)
     {
         bool isNegative = text.StartsWith('-');
         string digits = isNegative || text.StartsWith('+') ? text[1..] : text;
@@ -103,6 +105,9 @@ internal static class FlagText
         };
 
         value = 0;
+        if (digits.Split('_').Contains(""))
+            return false;
+        rest = rest.Replace("_", "", StringComparison.Ordinal);
         const int DigitsMax = 64; // of base 2; more would not fit anyway
         if (rest.Length is 0 or > DigitsMax)
             return false;
@@ -111,7 +116,7 @@ internal static class FlagText
             int number = char.IsAsciiHexDigit(digit) ? Convert.FromHexString(['0', digit])[0] : radix;
             if (number >= radix)
                 return false;
-            value = Int128.Min((value * radix) + number, ulong.MaxValue);
+            value = Int128.Min((value * radix) + number, (Int128)ulong.MaxValue + 1);
         }
 
         value = isNegative ? -value : value;

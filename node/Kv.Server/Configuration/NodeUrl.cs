@@ -16,10 +16,17 @@ public sealed record NodeUrl(string Scheme, string Host, int Port)
     /// <summary>Whether a socket can be bound to it without asking a name server.</summary>
     public bool CanBeBound => IsUnix || Host == "localhost" || IPAddress.TryParse(Host, out _);
 
-    public override string ToString() => IsUnix ? $"{Scheme}://{Host}" : $"{Scheme}://{Authority}";
+    public override string ToString() => IsUnix ? $"{Scheme}{Separator}{Host}" : $"{Scheme}://{Authority}";
+
+    // Member IDs are hashes of the URLs' text, so "unix:/path" must not turn into "unix:///path".
+    private string Separator { get; init; } = "://";
 
     private string Authority =>
         string.Create(CultureInfo.InvariantCulture, $"{(Host.Contains(':') ? $"[{Host}]" : Host)}:{Port}");
+
+    /// <summary>Removes duplicates and sorts by text, which is the order in which etcd lists URLs.</summary>
+    public static IReadOnlyList<NodeUrl> Sort(IEnumerable<NodeUrl> urls) =>
+        [.. urls.Distinct().OrderBy(url => url.ToString(), StringComparer.Ordinal)];
 
     /// <summary>Reads one URL; <paramref name="fault"/> says what is wrong in etcd's words.</summary>
     public static bool TryParse(
@@ -27,9 +34,11 @@ public sealed record NodeUrl(string Scheme, string Host, int Port)
     {
         url = null;
         text = text.Trim();
-        int schemeEnd = text.IndexOf("://", StringComparison.Ordinal);
+        bool isShort = text.Split(':') is ["unix" or "unixs", not ['/', '/', ..], ..];
+        string separator = isShort ? ":" : "://";
+        int schemeEnd = text.IndexOf(separator, StringComparison.Ordinal);
         string scheme = schemeEnd < 0 ? "" : text[..schemeEnd].ToLowerInvariant();
-        string rest = schemeEnd < 0 ? "" : text[(schemeEnd + 3)..];
+        string rest = schemeEnd < 0 ? "" : text[(schemeEnd + separator.Length)..];
         fault = scheme switch
         {
             "unix" or "unixs" => rest.Length == 0 ? $"URL has no socket path: {text}" : null,
@@ -39,7 +48,9 @@ public sealed record NodeUrl(string Scheme, string Host, int Port)
         if (fault is not null)
             return false;
 
-        url = scheme is "unix" or "unixs" ? new NodeUrl(scheme, rest, 0) : FromAuthority(scheme, rest);
+        url = scheme is "unix" or "unixs"
+            ? new NodeUrl(scheme, rest, 0) { Separator = separator }
+            : FromAuthority(scheme, rest);
         return true;
     }
 

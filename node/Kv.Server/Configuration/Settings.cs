@@ -11,7 +11,14 @@ internal enum SettingOrigin
 }
 
 /// <summary>Something to tell the log once there is one.</summary>
-public sealed record ConfigurationNotice(LogLevel Level, string Message, string Key = "", string Value = "");
+public sealed record ConfigurationNotice(
+    LogLevel Level, string Message, IReadOnlyList<KeyValuePair<string, object?>> Fields)
+{
+    public ConfigurationNotice(LogLevel level, string message, string key = "", string value = "")
+        : this(level, message, key.Length == 0 ? [] : [new(key, value)])
+    {
+    }
+}
 
 /// <summary>What was given for each flag, and all that is wrong with it. Faults are gathered, never thrown: who
 /// starts the server shall learn of all of them at once.</summary>
@@ -19,6 +26,11 @@ internal sealed class Settings
 {
     private readonly Dictionary<string, string> _given = new(StringComparer.Ordinal);
     private readonly HashSet<string> _faulty = new(StringComparer.Ordinal);
+
+    // "FILE:LINE" of each setting that comes from a file.
+    private readonly Dictionary<string, string> _places = new(StringComparer.Ordinal);
+
+    public bool IsFromFile { get; private set; }
 
     public List<string> Faults { get; } = [];
 
@@ -49,11 +61,20 @@ internal sealed class Settings
         if (FlagText.FaultIn(flag, text) is not { } fault)
         {
             _given[flag.Name] = text;
+            if (place is not null)
+                _places[flag.Successor ?? flag.Name] = place;
+            return;
+        }
+
+        // Current etcd does not know these variables and keys, so it accepts any value for them.
+        if (flag.State == FlagState.Removed || (flag.State == FlagState.Gone && origin != SettingOrigin.CommandLine))
+        {
+            Notices.Add(FlagNotices.NoLongerSupported(flag));
             return;
         }
 
         _faulty.Add(flag.Name);
-        string shown = flag.IsSecret ? "..." : text;
+        string shown = flag.Show(text);
         Faults.Add(origin switch
         {
             SettingOrigin.CommandLine when flag.Kind == FlagKind.Switch =>
@@ -65,7 +86,32 @@ internal sealed class Settings
     }
 
     /// <summary>Forgets what was given so far: a configuration file stands alone.</summary>
-    public void Clear() => _given.Clear();
+    public void BeginFile()
+    {
+        _given.Clear();
+        IsFromFile = true;
+    }
+
+    /// <summary>Sets a value that is derived from other settings.</summary>
+    public void Set(string name, string text) => _given[name] = text;
+
+    /// <summary>Overrides the given value, with a warning.</summary>
+    public void Replace(string name, string text)
+    {
+        Notices.Add(new(
+            LogLevel.Warning, $"adjusted the value of --{name}", [new("given", Text(name)), new("used", text)]));
+        Set(name, text);
+    }
+
+    /// <summary>Adds faults in one setting, with its line if it comes from a file.</summary>
+    public void AddFaults(string name, params IEnumerable<string> faults) =>
+        Faults.AddRange(faults.Select(fault => WithPlace(name, fault)));
+
+    /// <summary>All faults. Those that begin with a flag's name get the line on which the file sets it.</summary>
+    public IEnumerable<string> LocatedFaults() => Faults.Select(fault =>
+        fault is ['-', '-', .. string rest] ? WithPlace(rest.Split(' ', ':', ',', '[', '=')[0], fault) : fault);
+
+    public bool IsDefault(string name) => FlagText.AreEqual(Row(name), Text(name), Row(name).Default);
 
     public string Text(string name) =>
         _given.GetValueOrDefault(name)
@@ -89,6 +135,9 @@ internal sealed class Settings
     public IEnumerable<Flag> Changed() =>
         FlagTable.All.Where(flag =>
             _given.TryGetValue(flag.Name, out string? text) && !FlagText.AreEqual(flag, text, flag.Default));
+
+    private string WithPlace(string name, string fault) =>
+        _places.TryGetValue(name, out string? place) ? $"{place}: {fault}" : fault;
 
     private static Flag Row(string name)
     {

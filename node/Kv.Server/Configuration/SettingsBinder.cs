@@ -30,7 +30,7 @@ internal static class SettingsBinder
             Storage = Storage(settings),
             Compaction = Compaction(settings),
             Corruption = Corruption(settings, gates),
-            Log = Log(settings),
+            Log = LogBinder.Bind(settings),
             Http = new HttpSettings
             {
                 Origins = settings.List("cors"),
@@ -58,15 +58,10 @@ internal static class SettingsBinder
 
     private static BootstrapSettings Bootstrap(Settings settings)
     {
-        // With a name of its own and nothing said of the cluster, the member is the cluster.
-        bool isNamed = settings.Text("name") != FlagTable.Find("name")!.Default;
-        string members = isNamed && !settings.IsGiven("initial-cluster")
-            ? string.Join(
-                ',', settings.Urls("initial-advertise-peer-urls").Select(url => $"{settings.Text("name")}={url}"))
-            : settings.Text("initial-cluster");
+        // BootstrapRules.Check reports faults in the list, because they matter only for a member without data.
         return new BootstrapSettings
         {
-            Members = BootstrapRules.ReadMembers(members, settings.Faults),
+            Members = BootstrapRules.ReadMembers(settings.Text("initial-cluster"), faults: []),
             IsNewCluster = settings.Text("initial-cluster-state") == "new",
             Token = settings.Text("initial-cluster-token"),
             IsStrictAboutReconfiguration = settings.Switch("strict-reconfig-check"),
@@ -93,6 +88,7 @@ internal static class SettingsBinder
     private static RequestLimits Limits(Settings settings)
     {
         var interval = settings.Duration("grpc-keepalive-interval");
+        var timeout = settings.Duration("grpc-keepalive-timeout");
         return new RequestLimits
         {
             TxnOperationsMax = settings.Count("max-txn-ops"),
@@ -101,8 +97,8 @@ internal static class SettingsBinder
             RequestsInFlightMax = NullIfZero(settings.Count("max-requests-in-flight")),
             BytesInFlightMax = NullIfZero(settings.Integer("max-bytes-in-flight")),
             ConnectionBytesInFlightMax = NullIfZero(settings.Integer("max-connection-bytes-in-flight")),
-            KeepAliveInterval = interval == TimeSpan.Zero ? null : interval,
-            KeepAliveTimeout = settings.Duration("grpc-keepalive-timeout"),
+            KeepAliveInterval = interval > TimeSpan.Zero && timeout > TimeSpan.Zero ? interval : null,
+            KeepAliveTimeout = timeout,
         };
     }
 
@@ -123,7 +119,7 @@ internal static class SettingsBinder
             SnapshotFilesMax = NullIfZero(settings.Count("max-snapshots")),
             LogFilesMax = NullIfZero(settings.Count("max-wals")),
             QuotaBytes = quota == 0 ? DefaultQuotaBytes : quota < 0 ? null : quota,
-            BatchInterval = interval == TimeSpan.Zero ? DefaultBatchInterval : interval,
+            BatchInterval = interval <= TimeSpan.Zero ? DefaultBatchInterval : interval,
             BatchOperationsMax = operations == 0 ? DefaultBatchOperations : operations,
             IsSyncSkipped = settings.Switch("unsafe-no-fsync"),
         };
@@ -141,56 +137,36 @@ internal static class SettingsBinder
 
     private static CorruptionSettings Corruption(Settings settings, FeatureGates gates)
     {
-        TimeSpan current = Newer(settings, "corrupt-check-time");
+        TimeSpan current = settings.Duration("corrupt-check-time");
         return new CorruptionSettings
         {
             HasInitialCheck = gates.IsOn(FeatureGates.InitialCorruptCheck),
             CompactionInterval = gates.IsOn(FeatureGates.CompactHashCheck)
-                ? Newer(settings, "compact-hash-check-time")
+                ? settings.Duration("compact-hash-check-time")
                 : null,
             CurrentInterval = current > TimeSpan.Zero ? current : null,
         };
     }
 
-    // By its name, or by that of etcd 3.5.
-    private static TimeSpan Newer(Settings settings, string name) =>
-        settings.Duration(settings.IsGiven(name) ? name : $"experimental-{name}");
-
     private static AutoCompaction Auto(Settings settings)
     {
-        string text = settings.Text("auto-compaction-retention");
-        bool isByAge = settings.Text("auto-compaction-mode") == "periodic";
-        bool isNumber = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number);
-        if (isNumber && number == 0)
+        const string Name = "auto-compaction-retention";
+        string text = settings.Text(Name);
+        bool isByAge = settings.Text("auto-compaction-mode") != "revision";
+        bool isNumber = long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long count)
+            && count >= 0;
+        if (text.Length == 0 || (isNumber && count == 0))
             return new AutoCompaction.Off();
         if (isNumber && !isByAge)
-            return new AutoCompaction.ByRevisions(number);
-        if (isNumber)
-            return new AutoCompaction.ByAge(TimeSpan.FromHours(number));
-        if (isByAge && GoDuration.TryParse(text, out var age) && age >= TimeSpan.Zero)
-            return age == TimeSpan.Zero ? new AutoCompaction.Off() : new AutoCompaction.ByAge(age);
-
-        string wanted = isByAge ? "invalid duration" : "invalid number of revisions";
-        settings.Faults.Add($"error parsing CompactionRetention: {wanted} \"{text}\"");
+            return new AutoCompaction.ByRevisions(count);
+        if (!GoDuration.TryParse(isNumber ? $"{count}h" : text, out TimeSpan age))
+            settings.AddFaults(Name, $"error parsing CompactionRetention: invalid duration \"{text}\"");
+        else if (isByAge && age > TimeSpan.Zero)
+            return new AutoCompaction.ByAge(age);
+        else if (age != TimeSpan.Zero)
+            settings.Replace(Name, "0"); // In revision mode, etcd keeps one revision per nanosecond: in effect, all.
         return new AutoCompaction.Off();
     }
-
-    private static LogSettings Log(Settings settings) => new()
-    {
-        Level = settings.Text("log-level") switch
-        {
-            "debug" => LogLevel.Debug,
-            "info" => LogLevel.Information,
-            "warn" => LogLevel.Warning,
-            "error" => LogLevel.Error,
-            _ => LogLevel.Critical,
-        },
-        IsJson = settings.Text("log-format") == "json",
-        Outputs =
-        [
-            .. settings.List("log-outputs").Select(output => output == "default" ? "stderr" : output).Distinct(),
-        ],
-    };
 
     private static AuthSettings Auth(Settings settings)
     {

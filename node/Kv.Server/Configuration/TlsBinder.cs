@@ -19,8 +19,7 @@ internal static class TlsBinder
             Revoked = settings.Text("peer-crl-file"),
             AllowedNames = settings.List("peer-cert-allowed-cn"),
             AllowedHosts = settings.List("peer-cert-allowed-hostname"),
-            ChecksAddresses = !settings.Switch("peer-skip-client-san-verification")
-                && !settings.Switch("experimental-peer-skip-client-san-verification"),
+            ChecksAddresses = !settings.Switch("peer-skip-client-san-verification"),
         },
         Versions = (settings.Text("tls-min-version"), settings.Text("tls-max-version")) switch
         {

@@ -76,17 +76,17 @@ internal static class TlsRules
     {
         (string min, string max) = (settings.Text("tls-min-version"), settings.Text("tls-max-version"));
         if (min == "TLS1.3" && max == "TLS1.2")
-            settings.Faults.Add($"min version ({min}) is greater than max version ({max})");
+            settings.AddFaults("tls-min-version", $"min version ({min}) is greater than max version ({max})");
 
         IReadOnlyList<string> names = settings.List("cipher-suites");
         foreach (string name in names.Where(name => CipherSuiteNames.Find(name) is null))
-            settings.Faults.Add($"unexpected TLS cipher suite \"{name}\"");
+            settings.AddFaults("cipher-suites", $"unexpected TLS cipher suite \"{name}\"");
         if (names.Count == 0)
             return;
         if (min == "TLS1.3")
-            settings.Faults.Add("cipher suites cannot be configured when only TLS1.3 is enabled");
+            settings.AddFaults("cipher-suites", "cipher suites cannot be configured when only TLS1.3 is enabled");
         else if (UsesClientSide(tls, member) && !tls.CipherSuites.Any(IsOfHttp2))
-            settings.Faults.Add(MissingOfHttp2);
+            settings.AddFaults("cipher-suites", MissingOfHttp2);
     }
 
     private const string MissingOfHttp2 =

@@ -18,7 +18,7 @@ internal static class TokenRules
         {
             if (parts[0] == "jwt")
                 return ReadJwt(parts[1..], read, settings.Notices);
-            if (text != "simple")
+            if (parts[0] != "simple")
                 settings.Faults.Add($"--{Name}: auth: invalid auth options (\"{text}\")");
         }
         catch (JwtKeyException fault)

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Kv.Server.Logging;
 
 /// <summary>Takes lines to their outputs on a thread of its own, so that whoever logs never waits for a terminal or a
@@ -10,16 +12,16 @@ internal sealed class LineQueue : IDisposable
     private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(3);
 
     private readonly object _gate = new();
-    private readonly IReadOnlyList<Stream> _outputs;
-    private readonly Func<long, byte[]> _toDropNotice;
+    private readonly IReadOnlyList<ILogOutput> _outputs;
+    private readonly Func<long, LogLine> _toDropNotice;
     private readonly Thread _thread;
-    private List<byte[]> _waiting = [];
+    private List<LogLine> _waiting = [];
     private long _dropped;
     private bool _isStopping;
 
     /// <param name="outputs">Owned from here on.</param>
     /// <param name="toDropNotice">The line that says how many lines were dropped.</param>
-    public LineQueue(IReadOnlyList<Stream> outputs, Func<long, byte[]> toDropNotice)
+    public LineQueue(IReadOnlyList<ILogOutput> outputs, Func<long, LogLine> toDropNotice)
     {
         _outputs = outputs;
         _toDropNotice = toDropNotice;
@@ -27,8 +29,9 @@ internal sealed class LineQueue : IDisposable
         _thread.Start();
     }
 
-    public void Add(byte[] line, bool isLesser)
+    public void Add(LogLine line)
     {
+        bool isLesser = line.Level < LogLevel.Warning;
         lock (_gate)
         {
             if (_isStopping || _waiting.Count >= (isLesser ? LesserLinesMax : LinesMax))
@@ -57,7 +60,7 @@ internal sealed class LineQueue : IDisposable
 
     private void Run()
     {
-        var writing = new List<byte[]>();
+        var writing = new List<LogLine>();
         while (TryTake(ref writing))
         {
             foreach (var output in _outputs)
@@ -71,7 +74,7 @@ internal sealed class LineQueue : IDisposable
 
     /// <summary>Exchanges an empty list for the one that has gathered; false when all is written and no more
     /// comes.</summary>
-    private bool TryTake(ref List<byte[]> lines)
+    private bool TryTake(ref List<LogLine> lines)
     {
         lock (_gate)
         {
@@ -85,15 +88,14 @@ internal sealed class LineQueue : IDisposable
         }
     }
 
-    private static void Write(Stream output, List<byte[]> lines)
+    private static void Write(ILogOutput output, List<LogLine> lines)
     {
         try
         {
-            foreach (byte[] line in lines)
+            foreach (LogLine line in lines)
                 output.Write(line);
-            output.Flush();
         }
-        catch (IOException)
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
             // A closed pipe or a full disk takes no lines, and there is nowhere to say so: the data path goes on.
         }

@@ -12,14 +12,11 @@ internal static partial class Log
     [LoggerMessage(LogLevel.Information, "Running: ")]
     public static partial void Running(ILogger log, IEnumerable<string> args);
 
-    [LoggerMessage(LogLevel.Information, "starting an etcd server")]
-    public static partial void StartingServer(
-        ILogger log,
-        string etcdVersion,
-        string runtime,
-        string name,
-        string dataDir,
-        string walDir);
+    [LoggerMessage(LogLevel.Information, "configuring peer listeners")]
+    public static partial void ConfiguringPeers(ILogger log, IEnumerable<NodeUrl> listenPeerUrls);
+
+    [LoggerMessage(LogLevel.Information, "configuring client listeners")]
+    public static partial void ConfiguringClients(ILogger log, IEnumerable<NodeUrl> listenClientUrls);
 
     [LoggerMessage(LogLevel.Information, "starting local member")]
     public static partial void StartingMember(ILogger log, string localMemberId, string clusterId);

@@ -12,7 +12,7 @@ public sealed class NodeLog : ILoggerFactory
     private readonly TimeProvider _time;
     private readonly LineQueue _queue;
 
-    internal NodeLog(LogSettings settings, TimeProvider time, IReadOnlyList<Stream> outputs)
+    internal NodeLog(LogSettings settings, TimeProvider time, IReadOnlyList<ILogOutput> outputs)
     {
         _settings = settings;
         _time = time;
@@ -27,14 +27,14 @@ public sealed class NodeLog : ILoggerFactory
         [NotNullWhen(true)] out NodeLog? log,
         [NotNullWhen(false)] out string? fault)
     {
-        var outputs = new List<Stream>();
+        var outputs = new List<ILogOutput>();
         log = null;
         fault = null;
         foreach (string output in settings.Outputs)
         {
             try
             {
-                outputs.Add(Open(output));
+                outputs.Add(Open(output, settings.Rotation, time));
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
@@ -57,11 +57,14 @@ public sealed class NodeLog : ILoggerFactory
 
     public void Dispose() => _queue.Dispose();
 
-    private static Stream Open(string output) => output switch
+    private static ILogOutput Open(string output, LogRotation? rotation, TimeProvider time) => output switch
     {
-        "stderr" => Console.OpenStandardError(),
-        "stdout" => Console.OpenStandardOutput(),
-        _ => new FileStream(output, FileMode.Append, FileAccess.Write, FileShare.ReadWrite),
+        "stderr" => new StreamOutput(Console.OpenStandardError()),
+        "stdout" => new StreamOutput(Console.OpenStandardOutput()),
+        LogSettings.Journal => new JournalOutput(InvokedName.Current, new StreamOutput(Console.OpenStandardError())),
+        _ when rotation is not null => new RotatingFile(output, rotation, time),
+        _ => new StreamOutput(
+            new FileStream(output, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0)),
     };
 
     /// <summary>The framework tells of every connection at levels that we keep for what an operator must see.</summary>
@@ -73,11 +76,10 @@ public sealed class NodeLog : ILoggerFactory
             : LogLevel.Warning;
     }
 
-    private void Write(in LogEvent happened) =>
-        _queue.Add(Format(happened), isLesser: happened.Level < LogLevel.Warning);
+    private void Write(in LogEvent happened) => _queue.Add(Format(happened));
 
-    private byte[] Format(in LogEvent happened) =>
-        _settings.IsJson ? LineFormat.ToJson(happened) : LineFormat.ToConsole(happened);
+    private LogLine Format(in LogEvent happened) =>
+        new(happened.Level, _settings.IsJson ? LineFormat.ToJson(happened) : LineFormat.ToConsole(happened));
 
     private sealed class Logger(NodeLog log, string category, LogLevel lowest) : ILogger
     {

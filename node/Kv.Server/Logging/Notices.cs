@@ -12,10 +12,6 @@ internal static class Notices
     public static void WriteTo(ILogger log, IEnumerable<ConfigurationNotice> notices)
     {
         foreach (var notice in notices)
-        {
-            KeyValuePair<string, object?>[] fields =
-                notice.Key.Length == 0 ? [] : [new(notice.Key, notice.Value)];
-            log.Log(notice.Level, new EventId(0, "Configuration"), fields, null, (_, _) => notice.Message);
-        }
+            log.Log(notice.Level, new EventId(0, "Configuration"), notice.Fields, null, (_, _) => notice.Message);
     }
 }

@@ -20,6 +20,9 @@ internal static class ClusterJoin
     {
         if (!configuration.Bootstrap.IsNewCluster)
             return await FetchAsync(configuration, peers, cancelled);
+        IReadOnlyList<NodeUrl> advertised = configuration.Member.AdvertisePeerUrls;
+        if (await BootstrapRules.CompareAsync(Own(configuration), advertised, cancelled) is { } mismatch)
+            throw new BootstrapException(mismatch);
         await RequireNewAsync(configuration, peers, cancelled);
         return null;
     }
@@ -40,9 +43,7 @@ internal static class ClusterJoin
                 + $"{bootstrap.Members.Count} members, the cluster has {members.Count}");
         }
 
-        // The names are those of the flags: who has not started yet has none in the cluster.
-        ClusterMember[] named = [.. members.Select(member => Name(member, bootstrap))];
-        ClusterMember self = named.First(member => member.Name == configuration.Member.Name);
+        ClusterMember self = (await MatchAsync(bootstrap.Members, members, cancelled))[configuration.Member.Name];
         await RequireCompatibleAsync(
             configuration.Member.AnnouncedVersion, members.Where(member => member.Id != self.Id), peers, cancelled);
         return new JoinedCluster(clusterId, self.Id, [.. members]);
@@ -91,8 +92,10 @@ internal static class ClusterJoin
             return;
         if (await AskOthersAsync(configuration, peers, ShortPatience, cancelled) is not { } found)
             return;
-        var own = Own(configuration).PeerUrls.Select(url => url.ToString()).ToHashSet();
-        ClusterMember? self = found.Members.FirstOrDefault(member => member.PeerUrls.Any(own.Contains));
+
+        // The ID depends on the token. With another token this is another cluster, even if the URLs are the same.
+        ulong id = MemberIdentity.ToMembers([Own(configuration)], configuration.Bootstrap.Token)[0].Id;
+        ClusterMember? self = found.Members.FirstOrDefault(member => member.Id == id);
         if (self?.ClientUrls.Count > 0)
             throw new BootstrapException($"member {MemberIds.ToText(self.Id)} has already been bootstrapped");
     }
@@ -107,19 +110,40 @@ internal static class ClusterJoin
             urls, patience, async (url, limit) => await peers.GetMembersAsync(url, limit), cancelled);
     }
 
-    private static ClusterMember Name(ClusterMember member, BootstrapSettings bootstrap)
+    /// <summary>Pairs each name in --initial-cluster with one member of the cluster, by peer URLs: a member that has
+    /// not started yet has no name in the cluster.</summary>
+    private static async Task<Dictionary<string, ClusterMember>> MatchAsync(
+        IReadOnlyList<InitialMember> listed, IReadOnlyList<ClusterMember> members, CancellationToken cancelled)
     {
-        var urls = member.PeerUrls.Select(Normal).ToHashSet();
-        InitialMember known = bootstrap.Members.FirstOrDefault(
-            each => urls.SetEquals(each.PeerUrls.Select(url => Normal(url.ToString()))))
-            ?? throw new BootstrapException(
+        var matched = new Dictionary<string, ClusterMember>(StringComparer.Ordinal);
+        List<InitialMember> entries = [.. listed];
+        List<ClusterMember> unmatched = [.. members];
+
+        // Equal text comes first, so that a member that is down needs no DNS record.
+        Match(new PeerAddresses());
+        Match(await PeerAddresses.ResolveAsync(
+            [.. entries.SelectMany(entry => entry.PeerUrls), .. unmatched.SelectMany(UrlsOf)], cancelled));
+        return unmatched is not [ClusterMember other, ..]
+            ? matched
+            : throw new BootstrapException(
                 "error validating peerURLs: unmatched member while checking PeerURLs: "
-                + $"{MemberIds.ToText(member.Id)} at {string.Join(',', member.PeerUrls)} is not in --initial-cluster");
-        return member with { Name = known.Name };
+                + $"{MemberIds.ToText(other.Id)} at {string.Join(',', other.PeerUrls)} is not in --initial-cluster");
+
+        void Match(PeerAddresses addresses)
+        {
+            foreach (ClusterMember member in unmatched.ToArray())
+            {
+                if (entries.Find(each => addresses.AreSame(each.PeerUrls, UrlsOf(member))) is not { } entry)
+                    continue;
+                matched[entry.Name] = member;
+                entries.Remove(entry);
+                unmatched.Remove(member);
+            }
+        }
     }
 
-    // The one host name whose address is certain without asking a name server.
-    private static string Normal(string url) => url.Replace("//localhost:", "//127.0.0.1:", StringComparison.Ordinal);
+    private static NodeUrl[] UrlsOf(ClusterMember member) =>
+        [.. member.PeerUrls.Select(text => NodeUrl.TryParse(text, out var url, out _) ? url : null).OfType<NodeUrl>()];
 
     private static InitialMember Own(NodeConfiguration configuration) =>
         configuration.Bootstrap.Members.First(member => member.Name == configuration.Member.Name);

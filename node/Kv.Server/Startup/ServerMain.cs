@@ -26,7 +26,9 @@ internal static class ServerMain
                 Console.Error.Write(refusal.Error);
                 return ExitRefused;
             case ConfigurationOutcome.Start start:
-                return await StartAsync(start, arguments);
+                int exitCode = await StartAsync(start, [program, .. CommandLineReader.HideSecrets(arguments)]);
+                SignalExit.RaiseFor(exitCode);
+                return exitCode;
             default:
                 return ExitFailed;
         }
@@ -45,6 +47,9 @@ internal static class ServerMain
             ILogger log = lines.CreateLogger("server");
             Log.Running(log, arguments);
             Notices.WriteTo(log, start.Notices);
+            Log.ConfiguringPeers(log, start.Configuration.Member.ListenPeerUrls);
+            Log.ConfiguringClients(log, start.Configuration.Member.ListenClientUrls);
+            Notices.WriteTo(log, [new(LogLevel.Information, "starting an etcd server", start.Summary)]);
             return await RunAsync(start.Configuration, log, lines);
         }
     }

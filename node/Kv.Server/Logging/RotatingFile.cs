@@ -1,0 +1,137 @@
+using System.Globalization;
+using System.IO.Compression;
+using Kv.Server.Configuration;
+
+namespace Kv.Server.Logging;
+
+/// <summary>A log file that is renamed when it is full. Backups have the same names as etcd's, so the limits also
+/// apply to those that etcd left behind.
+/// <code>
+/// etcd.log   etcd-2026-08-20T10-00-00.123.log   etcd-2026-08-19T08-30-00.456.log.gz
+/// </code></summary>
+internal sealed class RotatingFile : ILogOutput
+{
+    private const string TimeFormat = "yyyy-MM-ddTHH-mm-ss.fff";
+    private const string Gzip = ".gz";
+
+    private readonly string _path;
+    private readonly LogRotation _rotation;
+    private readonly TimeProvider _time;
+
+    // Null if a rotation failed. The next write opens the file again.
+    private FileStream? _file;
+
+    // Compression takes seconds, so it must not hold up the log.
+    private Task _cleanup;
+
+    public RotatingFile(string path, LogRotation rotation, TimeProvider time)
+    {
+        _path = Path.GetFullPath(path);
+        _rotation = rotation;
+        _time = time;
+        Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
+        _file = Open(_path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        Permissions = File.GetUnixFileMode(_file.SafeFileHandle);
+        _cleanup = Task.Run(CleanUp);
+    }
+
+    private UnixFileMode Permissions { get; }
+
+    private string BackupPrefix => $"{Path.ChangeExtension(_path, null)}-";
+
+    private DateTime Now => (_rotation.UsesLocalTime ? _time.GetLocalNow() : _time.GetUtcNow()).DateTime;
+
+    public void Write(LogLine line)
+    {
+        _file ??= Open(_path, Permissions);
+        long length = _file.CanSeek ? _file.Seek(0, SeekOrigin.End) : 0;
+        if (length > 0 && length + line.Bytes.Length > _rotation.FileBytesMax)
+        {
+            _file.Dispose();
+            _file = null;
+            MoveToBackup();
+            _file = Open(_path, Permissions);
+        }
+
+        _file.Write(line.Bytes);
+    }
+
+    public void Dispose()
+    {
+        _file?.Dispose();
+        _cleanup.Wait();
+    }
+
+    private static FileStream Open(string path, UnixFileMode permissions) => new(path, new FileStreamOptions
+    {
+        Mode = FileMode.OpenOrCreate,
+        Access = FileAccess.Write,
+        Share = FileShare.ReadWrite,
+        BufferSize = 0,
+        UnixCreateMode = permissions,
+    });
+
+    private void MoveToBackup()
+    {
+        DateTime time = Now;
+        while (File.Exists(BackupPath(time)) || File.Exists(BackupPath(time) + Gzip))
+            time = time.AddMilliseconds(1);
+        File.Move(_path, BackupPath(time));
+        _cleanup = _cleanup.ContinueWith(_ => CleanUp(), TaskScheduler.Default);
+    }
+
+    private string BackupPath(DateTime time) =>
+        BackupPrefix + time.ToString(TimeFormat, CultureInfo.InvariantCulture) + Path.GetExtension(_path);
+
+    /// <summary>The time in a backup's name, or null if the file is not a backup of this log.</summary>
+    private DateTime? TimeOf(string path) =>
+        path.Length >= BackupPrefix.Length + TimeFormat.Length
+        && DateTime.TryParseExact(
+            path.AsSpan(BackupPrefix.Length, TimeFormat.Length),
+            TimeFormat,
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.None,
+            out DateTime time)
+        && (path == BackupPath(time) || path == BackupPath(time) + Gzip)
+            ? time
+            : null;
+
+    private void CleanUp()
+    {
+        try
+        {
+            IEnumerable<DateTime> backups = Directory.GetFiles(Path.GetDirectoryName(_path)!)
+                .Select(TimeOf).OfType<DateTime>().Distinct().OrderDescending();
+            foreach ((int newerCount, DateTime time) in backups.Index())
+            {
+                string path = BackupPath(time);
+                if (IsExpired(newerCount, time))
+                {
+                    File.Delete(path);
+                    File.Delete(path + Gzip);
+                }
+                else if (_rotation.Compresses && File.Exists(path))
+                {
+                    Compress(path);
+                }
+            }
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            // The next rotation tries again.
+        }
+    }
+
+    private bool IsExpired(int newerCount, DateTime time) =>
+        (_rotation.BackupsMax > 0 && newerCount >= _rotation.BackupsMax)
+        || (_rotation.DaysMax > 0 && (Now - time).TotalDays > _rotation.DaysMax);
+
+    private void Compress(string path)
+    {
+        File.Delete(path + Gzip); // left over if the process ended during compression
+        using (FileStream source = File.OpenRead(path))
+        using (var target = new GZipStream(Open(path + Gzip, Permissions), CompressionLevel.Fastest))
+            source.CopyTo(target);
+        File.Delete(path);
+    }
+}
