@@ -4,7 +4,7 @@ namespace Kv.Server.Configuration;
 /// there these settings count for nothing, and cannot be wrong.</summary>
 internal static class BootstrapRules
 {
-    private static readonly string[] Discoveries = ["discovery", "discovery-srv", "discovery-endpoints"];
+    private static readonly string[] Discoveries = ["discovery", "discovery-endpoints"];
 
     /// <summary>The members by the order in which they are first named; a name may repeat, once for each URL.</summary>
     public static IReadOnlyList<InitialMember> ReadMembers(string text, List<string> faults)
@@ -39,7 +39,8 @@ internal static class BootstrapRules
             $"--{name} is not supported for a member without data; list the members in --initial-cluster instead"));
         if (!settings.IsDefault("proxy"))
             settings.Faults.Add("--proxy is not supported; use the 'gateway start' command to forward connections");
-        if (discoveries.Length > 0 || !settings.AreSound("name", "initial-cluster", "initial-advertise-peer-urls"))
+        bool areSound = settings.AreSound("name", "initial-cluster", "initial-advertise-peer-urls", "discovery-srv");
+        if (discoveries.Length > 0 || !areSound)
             return;
 
         var faults = new List<string>();
@@ -47,13 +48,10 @@ internal static class BootstrapRules
         IReadOnlyList<NodeUrl> advertised = configuration.Member.AdvertisePeerUrls;
 
         // A joining member is identified by its entry alone. Host names are compared later, in CompareAsync.
-        if (FindOwn(members, configuration.Member.Name, faults) is { } own && configuration.Bootstrap.IsNewCluster)
-        {
-            var literal = new PeerAddresses();
-            if (own.PeerUrls.Concat(advertised).All(literal.IsKnown) && !literal.AreSame(own.PeerUrls, advertised))
-                faults.Add(Mismatch(own, advertised));
-        }
-
+        InitialMember? own = FindOwn(members, configuration.Member.Name, faults);
+        bool isFounding = configuration.Bootstrap.IsNewCluster;
+        if (own is not null && isFounding && PeerAddresses.CannotMatch(own.PeerUrls, advertised))
+            faults.Add(Mismatch(own, advertised));
         settings.AddFaults("initial-cluster", faults);
     }
 
@@ -74,6 +72,8 @@ internal static class BootstrapRules
         NodeUrl[] differing = [.. own.PeerUrls.Except(advertised), .. advertised.Except(own.PeerUrls)];
         if (differing.Length == 0)
             return null;
+        if (PeerAddresses.CannotMatch(own.PeerUrls, advertised))
+            return Mismatch(own, advertised);
         PeerAddresses addresses = await PeerAddresses.ResolveAsync(differing, cancelled);
         if (addresses.AreSame(own.PeerUrls, advertised))
             return null;

@@ -1,3 +1,4 @@
+using Kv.Grpc.Discovery;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
@@ -34,6 +35,8 @@ public sealed record ConfigurationSources(
     /// <summary>Returns the machine's address, or null if it has no default route.</summary>
     public Func<string?> FindDefaultHost { get; init; } = DefaultHost.Find;
 
+    public Func<string, IReadOnlyList<SrvRecord>> LookupSrv { get; init; } = SrvRecord.Lookup;
+
     /// <summary>The name that the program was started by.</summary>
     public string Program { get; init; } = InvokedName.Own;
 }
@@ -55,13 +58,16 @@ public static class ConfigurationReader
         ValueFallbacks.Apply(settings);
         ConfigurationRules.Check(settings);
         DefaultHost.Apply(settings, sources.FindDefaultHost);
+        bool hasData = sources.HasData(SettingsBinder.Storage(settings));
+        if (!hasData)
+            SrvDiscovery.Apply(settings, sources.LookupSrv);
         var configuration = SettingsBinder.Bind(settings);
         configuration = configuration with
         {
             Auth = configuration.Auth with { Jwt = TokenRules.Read(settings, sources.ReadBytes) },
+            Log = configuration.Log with { Program = sources.Program },
             Telemetry = TelemetryBinder.Bind(settings, sources.Environment),
         };
-        bool hasData = sources.HasData(configuration.Storage);
         if (!hasData)
             BootstrapRules.Check(settings, configuration);
         TlsRules.Check(settings, configuration.Tls, configuration.Member);
@@ -107,6 +113,7 @@ public static class ConfigurationReader
             ? $"{program}: invalid configuration:"
             : $"{program}: invalid configuration ({settings.Faults.Count} errors):";
         string faults = string.Concat(settings.LocatedFaults().Select(fault => $"  {fault}\n"));
-        return new ConfigurationOutcome.Refuse($"{head}\n{faults}See '{program} --help'.\n");
+        string hints = string.Concat(settings.Hints.Select(hint => $"Warning: {hint}\n"));
+        return new ConfigurationOutcome.Refuse($"{head}\n{faults}{hints}See '{program} --help'.\n");
     }
 }

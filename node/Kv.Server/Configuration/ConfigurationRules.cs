@@ -40,9 +40,6 @@ internal static class ConfigurationRules
                     $"--{name}: a Unix socket path must not be longer than {SocketNameBytesMax} bytes ({url})");
             }
         }
-
-        if (settings.Urls(name).Count == 0 && FlagTable.Find(name)!.Default.Length > 0)
-            settings.Faults.Add($"--{name} must contain at least one URL");
     }
 
     private static void CheckAdvertised(Settings settings, string name)
@@ -52,9 +49,6 @@ internal static class ConfigurationRules
             settings.Faults.Add(
                 $"--{name} \"{settings.Text(name)}\" must be \"host:port\" (unexpected empty host ({url}))");
         }
-
-        if (settings.Urls(name).Count == 0)
-            settings.Faults.Add($"--{name} must contain at least one URL");
     }
 
     private static void CheckTiming(Settings settings)

@@ -43,7 +43,7 @@ internal static class DefaultHost
         bool isListedAsLocal = !isDefaultCluster && BootstrapRules.ReadMembers(settings.Text("initial-cluster"), [])
             .Any(member => member.Name == name && member.PeerUrls is [{ Host: "localhost" or "127.0.0.1" }]);
         bool isMoved = !isListedAsLocal && Advertise(settings, "listen-peer-urls", PeerUrls, find);
-        if (isDefaultCluster && (isMoved || !settings.IsDefault("name")))
+        if (isDefaultCluster && settings.IsDefault("discovery-srv") && (isMoved || !settings.IsDefault("name")))
             settings.Set("initial-cluster", string.Join(',', settings.Urls(PeerUrls).Select(url => $"{name}={url}")));
     }
 

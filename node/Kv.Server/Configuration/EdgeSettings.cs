@@ -17,6 +17,9 @@ public sealed record LogSettings
     /// <summary><c>stderr</c>, <c>stdout</c>, <see cref="Journal"/> or paths.</summary>
     public required IReadOnlyList<string> Outputs { get; init; }
 
+    /// <summary>The name under which lines appear in the journal.</summary>
+    public string Program { get; init; } = InvokedName.Own;
+
     /// <summary>Null if the log file is not rotated.</summary>
     public LogRotation? Rotation { get; init; }
 }

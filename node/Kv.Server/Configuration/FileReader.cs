@@ -131,7 +131,11 @@ internal sealed class FileReader(string path, Settings settings)
     {
         List<KeyValuePair<string, object?>> fields = [new("key", key.Value), new("at", Place(key.Line))];
         if (nearest is not null)
+        {
             fields.Add(new("did-you-mean", nearest));
+            settings.Hints.Add($"{Place(key.Line)}: unknown key \"{key.Value}\" (did you mean {nearest}?)");
+        }
+
         settings.Notices.Add(new(LogLevel.Warning, message, fields));
     }
 

@@ -181,8 +181,8 @@ internal static class FlagList
         Text("discovery-user", "", "User name for the discovery service.").Discovery() with { IsSecret = true },
         Text("discovery-password", "", "Password for --discovery-user.").Discovery() with { IsSecret = true },
         Text("discovery-fallback", "exit", "What to do if discovery fails.").OneOf("exit", "proxy").Discovery(),
-        Text("discovery-srv", "", "Domain whose DNS SRV records list the members.").Unsupported(),
-        Text("discovery-srv-name", "", "Suffix of the SRV record names.").Discovery(),
+        Text("discovery-srv", "", "Domain whose DNS SRV records list the members, instead of --initial-cluster."),
+        Text("discovery-srv-name", "", "Suffix of the SRV record names."),
     ];
 
     private static Flag[] SecurityFlags() =>
@@ -365,7 +365,7 @@ internal static class FlagList
     private static Flag Ignored(this Flag flag, string reason) =>
         flag with { State = FlagState.Ignored, Reason = reason };
 
-    private static Flag Discovery(this Flag flag) => flag.Ignored("kv-node has no discovery");
+    private static Flag Discovery(this Flag flag) => flag.Ignored("kv-node does not use a discovery service");
 
     private static Flag Unsupported(this Flag flag) =>
         flag with { State = FlagState.Unsupported, Reason = "a member that has data already knows its cluster" };

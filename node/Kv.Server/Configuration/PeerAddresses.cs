@@ -15,7 +15,7 @@ internal sealed class PeerAddresses
         new(StringComparer.OrdinalIgnoreCase) { ["localhost"] = [IPAddress.Loopback] };
 
     /// <summary>Looks up the host names until all of them are known or the time is up.</summary>
-    public static async Task<PeerAddresses> ResolveAsync(IEnumerable<NodeUrl> urls, CancellationToken cancelled)
+    public static async Task<PeerAddresses> ResolveAsync(IReadOnlyList<NodeUrl> urls, CancellationToken cancelled)
     {
         var addresses = new PeerAddresses();
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
@@ -23,11 +23,12 @@ internal sealed class PeerAddresses
         using var timer = new PeriodicTimer(RetryInterval);
         try
         {
-            foreach (NodeUrl url in urls.Where(url => !addresses.IsKnown(url)))
+            do
             {
-                while (!await addresses.TryResolveAsync(url.Host, deadline.Token))
-                    await timer.WaitForNextTickAsync(deadline.Token);
+                foreach (NodeUrl url in urls.Where(url => !addresses.IsKnown(url)))
+                    await addresses.LookUpAsync(url.Host, deadline.Token);
             }
+            while (!urls.All(addresses.IsKnown) && await timer.WaitForNextTickAsync(deadline.Token));
         }
         catch (OperationCanceledException) when (!cancelled.IsCancellationRequested)
         {
@@ -37,6 +38,17 @@ internal sealed class PeerAddresses
         return addresses;
     }
 
+    /// <summary>True if the lists differ whatever their host names resolve to.</summary>
+    public static bool CannotMatch(IReadOnlyList<NodeUrl> left, IReadOnlyList<NodeUrl> right)
+    {
+        var literal = new PeerAddresses();
+        return left.Concat(right).All(literal.IsKnown)
+            ? !literal.AreSame(left, right)
+            : !left.Select(WithoutHost).ToHashSet().SetEquals(right.Select(WithoutHost));
+
+        static (string, int) WithoutHost(NodeUrl url) => (url.Scheme, url.Port);
+    }
+
     /// <summary>Whether the URL can be compared without another lookup.</summary>
     public bool IsKnown(NodeUrl url) => url.IsUnix || Of(url.Host).Length > 0;
 
@@ -44,7 +56,7 @@ internal sealed class PeerAddresses
         left.All(url => right.Any(other => AreSame(url, other)))
         && right.All(url => left.Any(other => AreSame(url, other)));
 
-    private bool AreSame(NodeUrl left, NodeUrl right) =>
+    public bool AreSame(NodeUrl left, NodeUrl right) =>
         left.Scheme == right.Scheme && left.Port == right.Port
         && (left.Host == right.Host || (!left.IsUnix && Of(left.Host).Intersect(Of(right.Host)).Any()));
 
@@ -52,16 +64,15 @@ internal sealed class PeerAddresses
         ? [address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address]
         : _resolved.GetValueOrDefault(host, []);
 
-    private async Task<bool> TryResolveAsync(string host, CancellationToken cancelled)
+    private async Task LookUpAsync(string host, CancellationToken cancelled)
     {
         try
         {
             _resolved[host] = await Dns.GetHostAddressesAsync(host, cancelled).WaitAsync(cancelled);
-            return true;
         }
         catch (Exception fault) when (fault is SocketException or ArgumentException)
         {
-            return false;
+            // The host stays unknown.
         }
     }
 }

@@ -36,6 +36,9 @@ internal sealed class Settings
 
     public List<ConfigurationNotice> Notices { get; } = [];
 
+    /// <summary>Printed with the faults, which they may explain, but not faults themselves.</summary>
+    public List<string> Hints { get; } = [];
+
     public bool IsGiven(string name) => _given.ContainsKey(name);
 
     /// <summary>The same, if also by the name that the flag had before.</summary>
@@ -60,7 +63,7 @@ internal sealed class Settings
     {
         if (FlagText.FaultIn(flag, text) is not { } fault)
         {
-            _given[flag.Name] = text;
+            _given[flag.Name] = flag.Kind == FlagKind.Urls && text.Length == 0 ? flag.Default : text;
             if (place is not null)
                 _places[flag.Successor ?? flag.Name] = place;
             return;
@@ -106,6 +109,13 @@ internal sealed class Settings
     /// <summary>Adds faults in one setting, with its line if it comes from a file.</summary>
     public void AddFaults(string name, params IEnumerable<string> faults) =>
         Faults.AddRange(faults.Select(fault => WithPlace(name, fault)));
+
+    /// <summary>Adds a fault, and keeps rules that depend on the setting from reporting more.</summary>
+    public void Reject(string name, string fault)
+    {
+        _faulty.Add(name);
+        Faults.Add($"--{name}: {fault}");
+    }
 
     /// <summary>All faults. Those that begin with a flag's name get the line on which the file sets it.</summary>
     public IEnumerable<string> LocatedFaults() => Faults.Select(fault =>

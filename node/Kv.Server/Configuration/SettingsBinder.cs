@@ -15,6 +15,9 @@ internal static class SettingsBinder
     private static readonly TimeSpan DefaultBatchInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan DefaultTokenLifetime = TimeSpan.FromMinutes(5);
 
+    // The revision is sampled ten times per retention, and a timer needs at least a millisecond.
+    private static readonly TimeSpan RetentionMin = TimeSpan.FromMilliseconds(10);
+
     // Peers say something three times in so long, and not more often; etcd too takes no less.
     private static readonly TimeSpan PeerTimeoutMin = TimeSpan.FromSeconds(5);
 
@@ -102,7 +105,7 @@ internal static class SettingsBinder
         };
     }
 
-    private static StorageSettings Storage(Settings settings)
+    public static StorageSettings Storage(Settings settings)
     {
         string directory = settings.Text("data-dir");
         string walDirectory = settings.Text("wal-dir");
@@ -162,7 +165,7 @@ internal static class SettingsBinder
         if (!GoDuration.TryParse(isNumber ? $"{count}h" : text, out TimeSpan age))
             settings.AddFaults(Name, $"error parsing CompactionRetention: invalid duration \"{text}\"");
         else if (isByAge && age > TimeSpan.Zero)
-            return new AutoCompaction.ByAge(age);
+            return new AutoCompaction.ByAge(AtLeast(RetentionMin, age));
         else if (age != TimeSpan.Zero)
             settings.Replace(Name, "0"); // In revision mode, etcd keeps one revision per nanosecond: in effect, all.
         return new AutoCompaction.Off();

@@ -15,7 +15,7 @@ internal static class ValueFallbacks
     private static readonly string[] NotNegative = ["backend-batch-limit", "compaction-batch-limit"];
 
     private static readonly string[] PositiveTimes =
-        ["watch-progress-notify-interval", "warning-apply-duration", "warning-unary-request-duration"];
+        ["watch-progress-notify-interval", "warning-unary-request-duration"];
 
     private static readonly string[] Timers =
     [
@@ -29,7 +29,7 @@ internal static class ValueFallbacks
         [
             .. Positive.Where(name => settings.Integer(name) == 0),
             .. NotNegative.Where(name => settings.Integer(name) < 0),
-            .. PositiveTimes.Where(name => settings.Duration(name) <= TimeSpan.Zero),
+            .. PositiveTimes.Where(name => !IsPositive(settings.Text(name))),
         ];
         foreach (string name in unusable)
             settings.Replace(name, FlagTable.Find(name)!.Default);
@@ -40,7 +40,7 @@ internal static class ValueFallbacks
             TimeSpan least = name == "watch-progress-notify-interval" ? ProgressMin : TimerMin;
             if (given > TimerMax)
                 settings.Replace(name, GoDuration.Format(TimerMax));
-            else if (given > TimeSpan.Zero && given < least)
+            else if (IsPositive(settings.Text(name)) && given < least)
                 settings.Replace(name, GoDuration.Format(least));
         }
 
@@ -53,4 +53,8 @@ internal static class ValueFallbacks
         if (settings.Text("v2-deprecation") is "not-yet" or "write-only-skip-check")
             settings.Replace("v2-deprecation", "write-only");
     }
+
+    // Judged by the text, because a TimeSpan is too coarse for "1ns".
+    private static bool IsPositive(string duration) =>
+        !duration.StartsWith('-') && duration.AsSpan().ContainsAnyInRange('1', '9');
 }

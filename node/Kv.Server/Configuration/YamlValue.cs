@@ -19,17 +19,24 @@ internal abstract record YamlValue(long Line)
 
 /// <summary>Builds the first document of a YAML text. YamlDotNet's own document model does not fit: it rejects the
 /// duplicate keys that etcd accepts, ignores merge keys, and does not limit what aliases expand to.</summary>
-internal sealed class YamlValueReader(string yaml)
+internal sealed class YamlValueReader
 {
     private const int DepthMax = 64;
     private const long SizeMax = 4_000_000;
 
-    private readonly Parser _parser = new(new StringReader(yaml));
+    private readonly Scanner _scanner;
+    private readonly Parser _parser;
     private readonly Dictionary<AnchorName, (YamlValue Value, long Size)> _anchors = [];
 
     // Nodes and characters so far. An alias counts as a copy of its anchor.
     private long _size;
     private Mark _position = Mark.Empty;
+
+    public YamlValueReader(string yaml)
+    {
+        _scanner = new Scanner(new StringReader(yaml));
+        _parser = new Parser(_scanner);
+    }
 
     /// <summary>Returns null if the text has no document.</summary>
     /// <exception cref="YamlException">The text is invalid or exceeds a limit.</exception>
@@ -39,6 +46,11 @@ internal sealed class YamlValueReader(string yaml)
         {
             _parser.Consume<StreamStart>();
             return _parser.TryConsume<DocumentStart>(out _) ? ReadValue(depth: 0) : null;
+        }
+        catch (SyntaxErrorException fault) when (fault.End == Mark.Empty)
+        {
+            // The scanner reports some errors, such as a tab in the indentation, without a position.
+            throw new YamlException(_scanner.CurrentPosition, _scanner.CurrentPosition, fault.Message);
         }
         catch (InvalidOperationException)
         {
@@ -61,6 +73,7 @@ internal sealed class YamlValueReader(string yaml)
         long line = start.Start.Line;
         YamlValue value = start switch
         {
+            Scalar scalar when scalar.Value.Contains('\0') => throw Fault("a value must not contain a NUL character"),
             Scalar scalar => new YamlValue.Text(line, scalar.Value, scalar.Style == ScalarStyle.Plain),
             SequenceStart => new YamlValue.Sequence(line, ReadItems(depth + 1)),
             MappingStart => new YamlValue.Mapping(line, ReadPairs(depth + 1)),

@@ -34,7 +34,7 @@ public sealed class NodeLog : ILoggerFactory
         {
             try
             {
-                outputs.Add(Open(output, settings.Rotation, time));
+                outputs.Add(Open(output, settings, time));
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
@@ -57,12 +57,12 @@ public sealed class NodeLog : ILoggerFactory
 
     public void Dispose() => _queue.Dispose();
 
-    private static ILogOutput Open(string output, LogRotation? rotation, TimeProvider time) => output switch
+    private static ILogOutput Open(string output, LogSettings settings, TimeProvider time) => output switch
     {
         "stderr" => new StreamOutput(Console.OpenStandardError()),
         "stdout" => new StreamOutput(Console.OpenStandardOutput()),
-        LogSettings.Journal => new JournalOutput(InvokedName.Current, new StreamOutput(Console.OpenStandardError())),
-        _ when rotation is not null => new RotatingFile(output, rotation, time),
+        LogSettings.Journal => new JournalOutput(settings.Program, new StreamOutput(Console.OpenStandardError())),
+        _ when settings.Rotation is { } rotation => new RotatingFile(output, rotation, time),
         _ => new StreamOutput(
             new FileStream(output, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0)),
     };

@@ -19,7 +19,8 @@ public sealed class LineTests
     private static readonly string[] Texts =
     [
         "Running: ", "opened backend db", "kvstore restored", "restore consistentIndex", "enabled backend quota",
-        Published, Versioned,
+        Published, Versioned, "starting an etcd server", "configuring peer listeners", "configuring client listeners",
+        "notifying init daemon", "successfully notified init daemon",
         "ready to serve client requests", "serving client traffic insecurely; this is strongly discouraged!",
         "triggering snapshot", "finished scheduled compaction", "starting defragment", "finished defragment",
         "sending database snapshot to client", "successfully sent database snapshot to client", "alarm raised",

@@ -86,6 +86,13 @@ public sealed class ConfigurationReaderTests
     public void A_cost_that_no_hash_can_have_is_the_default(string given, int cost) =>
         Assert.Equal(cost, Read("--bcrypt-cost", given).Auth.BcryptCost);
 
+    [Theory]
+    [InlineData("not-yet", false)]
+    [InlineData("write-only-skip-check", false)]
+    [InlineData("write-only-drop-data", true)]
+    public void Keys_of_api_v2_are_dropped_only_on_request(string stage, bool areDropped) =>
+        Assert.Equal(areDropped, Read("--enable-v2", "--v2-deprecation", stage).Bootstrap.DropsV2Keys);
+
     [Fact]
     public void Tokens_live_as_long_as_is_said()
     {

@@ -35,7 +35,14 @@ public sealed class ConfigurationTranscripts
             .ToDictionary(pair => pair[0], pair => pair[1]);
         string[] arguments = [.. words.Skip(environment.Count + 1).Select(word => word == "''" ? "" : word)];
         bool hasData = words[environment.Count] == "start-again";
-        var sources = new ConfigurationSources(environment, ReadFile, _ => hasData) { ReadBytes = ReadBytes };
+        var sources = new ConfigurationSources(environment, ReadFile, _ => hasData)
+        {
+            ReadBytes = ReadBytes,
+            FindDefaultHost = () => "10.1.2.3",
+            LookupSrv = name => name == "_etcd-server._tcp.cluster.test"
+                ? [new("b.test", 2380, 0, 0), new("a.test", 2380, 0, 0)]
+                : [],
+        };
         var outcome = ConfigurationReader.Read(arguments, sources);
         return outcome switch
         {
@@ -75,5 +82,6 @@ public sealed class ConfigurationTranscripts
     }
 
     private static string Describe(ConfigurationNotice notice) =>
-        $"{notice.Level}: {notice.Message}{(notice.Key.Length == 0 ? "" : $" {notice.Key}={notice.Value}")}\n";
+        $"{notice.Level}: {notice.Message}"
+        + string.Concat(notice.Fields.Select(field => $" {field.Key}={field.Value}")) + "\n";
 }

@@ -7,10 +7,11 @@ namespace Kv.Node.Tests.Configuration;
 /// <summary>Whether a setting is given by a flag, a variable or the file, it comes to the same.</summary>
 public sealed class FlagSourcesTests
 {
-    // No settings of the node, and files that are read: those stand in the transcripts.
+    // No settings of the node, files that are read, and DNS lookups: those stand in the transcripts.
     private static readonly HashSet<string> Others = new(StringComparer.Ordinal)
     {
         "auth-token", "config-file", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "version",
+        "discovery-srv", "discovery-srv-name",
     };
 
     private static readonly Dictionary<string, string> Values = new(StringComparer.Ordinal)
@@ -21,6 +22,9 @@ public sealed class FlagSourcesTests
         ["distributed-tracing-address"] = "other:4317",
         ["feature-gates"] = "InitialCorruptCheck=false",
         ["initial-cluster"] = "default=http://localhost:2380,b=http://127.0.0.1:4001",
+        ["log-level"] = "DEBUG",
+        ["log-rotation-config-json"] = """{"maxage":3}""",
+        ["metrics"] = "extensive",
         ["max-concurrent-streams"] = "100",
         ["v2-deprecation"] = "write-only-drop-data",
     };
@@ -33,6 +37,7 @@ public sealed class FlagSourcesTests
         ["distributed-tracing-instance-id"] = ("enable-distributed-tracing", "true"),
         ["distributed-tracing-sampling-rate"] = ("enable-distributed-tracing", "true"),
         ["distributed-tracing-service-name"] = ("enable-distributed-tracing", "true"),
+        ["log-rotation-config-json"] = ("enable-log-rotation", "true"),
         ["listen-client-urls"] = ("advertise-client-urls", "http://127.0.0.1:4001"),
     };
 
@@ -47,6 +52,8 @@ public sealed class FlagSourcesTests
     public void A_setting_means_the_same_wherever_it_stands(string name)
     {
         (string Name, string Value)[] without = Companions.TryGetValue(name, out var companion) ? [companion] : [];
+        if (name.Contains("log-rotation", StringComparison.Ordinal))
+            without = [.. without, ("log-outputs", "node.log")];
         (string Name, string Value)[] with = [.. without, (name, ValueOf(FlagTable.Find(name)!))];
 
         string byFlag = ByFlags(with);

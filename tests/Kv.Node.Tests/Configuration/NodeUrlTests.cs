@@ -10,6 +10,8 @@ public sealed class NodeUrlTests
     [InlineData("http://[::1]:2379")]
     [InlineData("http://a.b-c:65535")]
     [InlineData("unix://a/b.sock")]
+    [InlineData("unix:/run/a.sock")]
+    [InlineData("unixs:a.sock")]
     [InlineData("unixs://localhost:12345")]
     public void Is_written_as_it_was_read(string text)
     {

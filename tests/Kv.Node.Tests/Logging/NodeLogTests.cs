@@ -95,7 +95,7 @@ public sealed class NodeLogTests
     {
         const int Count = 20_000;
         using var stuck = new StuckStream();
-        using (var logs = new NodeLog(Settings(LogLevel.Information), TimeProvider.System, [stuck]))
+        using (var logs = new NodeLog(Settings(LogLevel.Information), TimeProvider.System, [new StreamOutput(stuck)]))
         {
             ILogger log = logs.CreateLogger("node");
             Log.ReadyToServe(log);
@@ -118,7 +118,7 @@ public sealed class NodeLogTests
     private static string[] LinesOf(LogLevel level, Action<NodeLog> write)
     {
         var output = new KeptStream();
-        using (var logs = new NodeLog(Settings(level), TimeProvider.System, [output]))
+        using (var logs = new NodeLog(Settings(level), TimeProvider.System, [new StreamOutput(output)]))
             write(logs);
         return output.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
