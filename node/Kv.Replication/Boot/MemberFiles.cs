@@ -14,7 +14,7 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
     public string Root => dataDirectory;
 
     public string Log { get; } =
-        walDirectory.Length > 0 ? walDirectory : Path.Combine(dataDirectory, "member", "wal");
+        walDirectory.Length > 0 ? WithParent(walDirectory) : Path.Combine(dataDirectory, "member", "wal");
 
     public string Snapshots { get; } = Path.Combine(dataDirectory, "member", "snap");
 
@@ -22,4 +22,11 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
 
     public string ReceivedPageFile(ulong index) =>
         Path.Combine(Snapshots, index.ToString("x16", CultureInfo.InvariantCulture) + ".snap.db");
+
+    // A new log is built next to its directory, and the parent is synced. Neither works for "wal" or "/data/wal/".
+    private static string WithParent(string directory)
+    {
+        string trimmed = directory[..1] + directory[1..].TrimEnd('/');
+        return trimmed.Contains('/') ? trimmed : $"./{trimmed}";
+    }
 }
