@@ -1,3 +1,4 @@
+using Kv.Ctl;
 using Kv.Server.Cli;
 using Kv.Server.Startup;
 using Kv.Storage;
@@ -10,6 +11,8 @@ internal static class Program
     private static async Task<int> Main(string[] commandLine)
     {
         (string program, string[] arguments) = InvokedName.Resolve(commandLine);
+        if (program == InvokedName.Etcdctl)
+            return await Etcdctl.RunAsync(arguments);
         if (program == InvokedName.Etcdutl || NodeCommands.AreMeant(arguments))
             return new NodeCommands(new RealDisk(), Console.Out, Console.Error).Run(arguments);
         if (arguments is ["probe", string url])

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Kv.Server.Cli;
 
 /// <summary>Sizes as etcd's tools show them: in powers of 1000, with one decimal below 10.</summary>
-internal static class HumanBytes
+public static class HumanBytes
 {
     private static readonly string[] Units = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
 

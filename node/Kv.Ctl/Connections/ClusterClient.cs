@@ -1,0 +1,163 @@
+using Etcdserverpb;
+using Grpc.Core;
+using Kv.Ctl.Output;
+using Kv.Ctl.Terminals;
+
+namespace Kv.Ctl.Connections;
+
+/// <summary>Starts one attempt of a unary call.</summary>
+internal delegate AsyncUnaryCall<T> UnaryCall<T>(MemberConnection member, CallOptions options);
+
+/// <param name="IsRepeatable">Whether the call may be sent again although the server may have executed it.</param>
+/// <param name="TimeLimit">For all attempts together; null for no limit.</param>
+/// <param name="RequiresLeader">Whether the call fails if its member has no leader.</param>
+internal readonly record struct CallPolicy(bool IsRepeatable, TimeSpan? TimeLimit, bool RequiresLeader = false);
+
+/// <summary>Sends requests to a cluster, with login, timeouts and failover. A write is retried only if the server
+/// cannot have executed it.</summary>
+internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) : IDisposable
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan TimerMax = TimeSpan.FromMilliseconds(int.MaxValue);
+
+    private readonly MemberPicker _picker = new(settings);
+
+    // Null until the first login, and empty if no token is needed.
+    private string? _token = settings.Login is null ? settings.Token : null;
+
+    public TimeSpan CommandTimeout => settings.Flags.Duration(GlobalFlags.CommandTimeout);
+
+    /// <summary>Sends a read, or another request that is harmless to repeat.</summary>
+    public Task<T> ReadAsync<T>(UnaryCall<T> call) =>
+        CallAsync(call, new(IsRepeatable: true, CommandTimeout), terminal.Interrupted);
+
+    public Task<T> WriteAsync<T>(UnaryCall<T> call) =>
+        CallAsync(call, new(IsRepeatable: false, CommandTimeout), terminal.Interrupted);
+
+    /// <summary>Reads keys for a long-running command, which must outlast any outage.</summary>
+    public Task<RangeResponse> GetEventuallyAsync(RangeRequest request, CancellationToken cancelled) => CallAsync(
+        (member, call) => member.Keys.RangeAsync(request, call), new(IsRepeatable: true, TimeLimit: null), cancelled);
+
+    public Task<T> CallAsync<T>(UnaryCall<T> call, CallPolicy policy, CancellationToken cancelled) =>
+        RunAsync((member, options) => call(member, options).ResponseAsync, policy, cancelled);
+
+    /// <summary>Runs <paramref name="attempt"/>, which may use a stream, until it succeeds or may not be retried.
+    /// </summary>
+    public async Task<T> RunAsync<T>(
+        Func<MemberConnection, CallOptions, Task<T>> attempt, CallPolicy policy, CancellationToken cancelled)
+    {
+        if (_token is null)
+        {
+            TimeSpan limit = settings.Flags.Duration(GlobalFlags.DialTimeout);
+            try
+            {
+                await RetryAsync(LogInAsync, new(IsRepeatable: true, limit > TimeSpan.Zero ? limit : null), cancelled);
+            }
+            catch (RequestException failure)
+            {
+                throw new CommandException(ExitCode.BadConnection, failure.Message);
+            }
+        }
+
+        return await RetryAsync(attempt, policy, cancelled);
+    }
+
+    /// <summary>Returns whether a new login can cure this error.</summary>
+    public bool NeedsLogin(string error) => settings.Login is not null && error.Split("etcdserver: ")[^1] is
+        "invalid auth token" or "revision of auth store is old" or "user name is empty";
+
+    public void Dispose() => _picker.Dispose();
+
+    private async Task<T> RetryAsync<T>(
+        Func<MemberConnection, CallOptions, Task<T>> attempt, CallPolicy policy, CancellationToken cancelled)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        var options = new CallOptions(cancellationToken: limit.Token);
+        if (policy.TimeLimit is { } time && time < TimerMax)
+        {
+            limit.CancelAfter(time > TimeSpan.Zero ? time : TimeSpan.Zero);
+            options = options.WithDeadline(TimeProvider.System.GetUtcNow().UtcDateTime + time);
+        }
+
+        string lastError = "";
+        try
+        {
+            while (true)
+            {
+                MemberConnection member = await _picker.PickAsync(limit.Token);
+                try
+                {
+                    if (NeedsLogin(lastError))
+                        await LogInAsync(member, options);
+                    return await attempt(member, options.WithHeaders(CreateHeaders(policy)));
+                }
+                catch (RpcException failure) when (!limit.IsCancellationRequested)
+                {
+                    OnFailed(member, failure.Status, policy);
+                    lastError = failure.Status.Detail;
+                }
+
+                await Task.Delay(RetryDelay, limit.Token);
+            }
+        }
+        catch (Exception failure) when (failure is RpcException or OperationCanceledException)
+        {
+            cancelled.ThrowIfCancellationRequested();
+            string[] causes = [_picker.ConnectionErrors, lastError, RequestException.TimedOut];
+            throw Report(new Status(StatusCode.DeadlineExceeded, causes.First(cause => cause.Length > 0)));
+        }
+    }
+
+    /// <summary>Returns if the call should be retried, and throws otherwise.</summary>
+    private void OnFailed(MemberConnection member, Status status, CallPolicy policy)
+    {
+        if (NeedsLogin(status.Detail))
+            return;
+        bool isLearner = status.Detail == "etcdserver: rpc not supported for learner";
+        bool isDown = status.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled
+            || status.DebugException is IOException or HttpRequestException;
+        bool wasNotSent = status.DebugException is HttpRequestException
+        {
+            HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError
+                or HttpRequestError.NameResolutionError,
+        };
+        bool mayRetry = isLearner ? settings.Endpoints.Count > 1 : wasNotSent || (isDown && policy.IsRepeatable);
+        if (isDown || isLearner)
+            _picker.OnFailed(member);
+        if (!mayRetry || (policy.RequiresLeader && status.Detail == RequestException.NoLeader))
+            throw Report(status);
+        if (settings.Flags.IsOn(GlobalFlags.Debug))
+            Log("debug", "retrying request", member.Endpoint, status);
+    }
+
+    private async Task<string> LogInAsync(MemberConnection member, CallOptions options)
+    {
+        try
+        {
+            return _token = (await member.Auth.AuthenticateAsync(settings.Login, options)).Token;
+        }
+        catch (RpcException failure) when (failure.Status.Detail == "etcdserver: authentication is not enabled")
+        {
+            return _token = "";
+        }
+    }
+
+    private Metadata CreateHeaders(CallPolicy policy)
+    {
+        var headers = new Metadata { { "client-api-version", Etcdctl.Version.ToString(2) } };
+        if (_token is { Length: > 0 } token)
+            headers.Add("token", token);
+        if (policy.RequiresLeader)
+            headers.Add("hasleader", "true");
+        return headers;
+    }
+
+    private RequestException Report(Status status)
+    {
+        Log("warn", "request failed", string.Join(',', settings.Endpoints), status);
+        return new RequestException(status);
+    }
+
+    private void Log(string level, string message, string target, Status status) => terminal.Log(
+        level, message, new JsonText().Add("target", target).Add("error", RequestException.InFull(status)));
+}

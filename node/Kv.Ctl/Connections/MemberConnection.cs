@@ -1,0 +1,120 @@
+using System.Net.Sockets;
+using Etcdserverpb;
+using Grpc.Core;
+using Grpc.Health.V1;
+using Grpc.Net.Client;
+using Kv.Ctl.Parsing;
+
+namespace Kv.Ctl.Connections;
+
+/// <summary>The gRPC channel to one endpoint.</summary>
+internal sealed class MemberConnection : IDisposable
+{
+    private const int DefaultSendBytesMax = 2 * 1024 * 1024;
+
+    // Servers close connections that ping too often. Go's gRPC client has the same lower bound.
+    private static readonly TimeSpan PingIntervalMin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(20);
+
+    private readonly EndpointAddress _address;
+    private readonly SocketsHttpHandler _handler;
+    private readonly GrpcChannel _channel;
+
+    public MemberConnection(string endpoint, ClientSettings settings)
+    {
+        Arguments flags = settings.Flags;
+        Endpoint = endpoint;
+        _address = EndpointAddress.Parse(endpoint, settings.Tls.IsRequested);
+        _handler = new SocketsHttpHandler
+        {
+            ActivityHeadersPropagator = null,
+            AllowAutoRedirect = false,
+            ConnectCallback = (_, cancelled) => ConnectAsync(cancelled),
+            ConnectTimeout = ConnectTimeout,
+            EnableMultipleHttp2Connections = true,
+            KeepAlivePingDelay = ToPingTime(flags.Duration(GlobalFlags.KeepAliveTime), PingIntervalMin),
+            KeepAlivePingTimeout = ToPingTime(flags.Duration(GlobalFlags.KeepAliveTimeout), TimeSpan.FromSeconds(1)),
+            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
+            SslOptions = settings.Tls.CreateOptions(_address.Url.IdnHost.TrimEnd('.')),
+            UseCookies = false,
+            UseProxy = false,
+        };
+        _channel = GrpcChannel.ForAddress(_address.Url, new GrpcChannelOptions
+        {
+            HttpHandler = _handler,
+            MaxSendMessageSize = ToLimit(flags.Number(GlobalFlags.SendBytesMax)) ?? DefaultSendBytesMax,
+            MaxReceiveMessageSize = ToLimit(flags.Number(GlobalFlags.ReceiveBytesMax)),
+        });
+    }
+
+    public string Endpoint { get; }
+
+    /// <summary>Why the last attempt to connect failed; null if it succeeded.</summary>
+    public string? LastError { get; private set; } = "no response";
+
+    public KV.KVClient Keys => new(_channel);
+
+    public Watch.WatchClient Watch => new(_channel);
+
+    public Lease.LeaseClient Leases => new(_channel);
+
+    public Cluster.ClusterClient Cluster => new(_channel);
+
+    public Maintenance.MaintenanceClient Maintenance => new(_channel);
+
+    public Auth.AuthClient Auth => new(_channel);
+
+    /// <summary>Returns whether the server responds to gRPC, even with an error. An open socket is not enough: the
+    /// kernel accepts connections for a frozen process.</summary>
+    public async Task<bool> RespondsAsync(CancellationToken cancelled)
+    {
+        string? error = null;
+        try
+        {
+            await new Health.HealthClient(_channel).CheckAsync(new(), cancellationToken: cancelled);
+        }
+        catch (RpcException failure)
+        {
+            if (cancelled.IsCancellationRequested)
+                return false;
+            error = failure.Status.DebugException?.GetBaseException().Message;
+        }
+
+        LastError = error;
+        return error is null;
+    }
+
+    public async Task<string> GetMetricsAsync(CancellationToken cancelled)
+    {
+        using var http = new HttpClient(_handler, disposeHandler: false);
+        return await http.GetStringAsync(new Uri(_address.Url, "/metrics"), cancelled);
+    }
+
+    public void Dispose()
+    {
+        _channel.Dispose();
+        _handler.Dispose();
+    }
+
+    private static int? ToLimit(long bytes) => bytes > 0 ? int.CreateSaturating(bytes) : null;
+
+    private static TimeSpan ToPingTime(TimeSpan wanted, TimeSpan min) =>
+        wanted <= TimeSpan.Zero ? Timeout.InfiniteTimeSpan : TimeSpan.FromTicks(Math.Max(wanted.Ticks, min.Ticks));
+
+    private async ValueTask<Stream> ConnectAsync(CancellationToken cancelled)
+    {
+        Socket socket = _address.Socket is UnixDomainSocketEndPoint
+            ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+            : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(_address.Socket, cancelled);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

@@ -1,0 +1,51 @@
+using System.Collections.Concurrent;
+
+namespace Kv.Ctl.Connections;
+
+/// <summary>Connects to all endpoints at once and keeps the first that responds, so a dead endpoint costs no time.
+/// After a failure the endpoints race again, and those that have failed more often start later.</summary>
+internal sealed class MemberPicker(ClientSettings settings) : IDisposable
+{
+    private const int HandicapsMax = 4;
+    private const int RetryStepsMax = 20;
+
+    private static readonly TimeSpan Handicap = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan RetryStep = TimeSpan.FromMilliseconds(50);
+
+    private readonly MemberConnection[] _members =
+        [.. settings.Endpoints.Select(endpoint => new MemberConnection(endpoint, settings))];
+
+    private readonly ConcurrentDictionary<MemberConnection, int> _failureCounts = new();
+    private MemberConnection? _current;
+
+    /// <summary>Why no endpoint can be reached; empty while one is in use.</summary>
+    public string ConnectionErrors => _current is not null ? "" : string.Join(
+        "; ", _members.Where(each => each.LastError is not null).Select(each => $"{each.Endpoint}: {each.LastError}"));
+
+    public async Task<MemberConnection> PickAsync(CancellationToken cancelled)
+    {
+        if (Volatile.Read(ref _current) is { } current)
+            return current;
+        using var race = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        Task<MemberConnection> first = await Task.WhenAny(_members.Select(member => ReachAsync(member, race.Token)));
+        await race.CancelAsync();
+        return _current = await first;
+    }
+
+    public void OnFailed(MemberConnection member)
+    {
+        if (Interlocked.CompareExchange(ref _current, null, member) == member)
+            _failureCounts.AddOrUpdate(member, 1, (_, count) => count + 1);
+    }
+
+    public void Dispose() => Array.ForEach(_members, member => member.Dispose());
+
+    private async Task<MemberConnection> ReachAsync(MemberConnection member, CancellationToken cancelled)
+    {
+        int behind = _failureCounts.GetValueOrDefault(member) - _members.Min(_failureCounts.GetValueOrDefault);
+        await Task.Delay(Handicap * Math.Clamp(behind, 0, HandicapsMax), cancelled);
+        for (int steps = 1; !await member.RespondsAsync(cancelled); steps = Math.Min(2 * steps, RetryStepsMax))
+            await Task.Delay(RetryStep * steps, cancelled);
+        return member;
+    }
+}

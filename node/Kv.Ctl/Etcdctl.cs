@@ -1,0 +1,78 @@
+using Kv.Ctl.Commands;
+using Kv.Ctl.Parsing;
+using Kv.Ctl.Terminals;
+
+namespace Kv.Ctl;
+
+/// <summary>The command line client. Its commands, flags, output and exit codes are those of etcdctl 3.7.</summary>
+public static class Etcdctl
+{
+    internal static Version Version { get; } = typeof(Etcdctl).Assembly.GetName().Version!;
+
+    /// <summary>Runs the command line of this process and returns the exit code.</summary>
+    /// <param name="arguments">The arguments that follow the program's name.</param>
+    public static async Task<int> RunAsync(string[] arguments)
+    {
+        using var terminal = new ProcessTerminal();
+        return await RunAsync(ProcessTerminal.RestoreBytes(arguments), terminal);
+    }
+
+    internal static async Task<int> RunAsync(string[] arguments, Terminal terminal)
+    {
+        try
+        {
+            await DispatchAsync(arguments, terminal);
+            return (int)ExitCode.Success;
+        }
+        catch (CommandException failure)
+        {
+            if (failure.Message.Length > 0)
+                terminal.WriteErrorLine($"Error: {failure.Message}");
+            return (int)failure.Code;
+        }
+        catch (OperationCanceledException) when (terminal.Interrupted.IsCancellationRequested)
+        {
+            terminal.WriteErrorLine("Error: context canceled");
+            return (int)ExitCode.Error;
+        }
+    }
+
+    internal static Command CreateRoot() => new("etcdctl", "A command line client for kv-node and etcd")
+    {
+        Flags = GlobalFlags.All,
+        Children =
+        [
+            KeyCommands.Get, KeyCommands.Put, KeyCommands.Delete, TxnCommand.Definition, KeyCommands.Compaction,
+            WatchCommand.Definition, LeaseCommands.Group, MemberCommands.Group, EndpointCommands.Group,
+            .. MaintenanceCommands.All, SnapshotCommand.Group, .. LockCommands.All, AuthCommands.Group,
+            UserCommands.Group, RoleCommands.Group, MirrorCommand.Definition, CheckCommands.Group, .. HelpCommands.All,
+        ],
+    };
+
+    private static async Task DispatchAsync(string[] arguments, Terminal terminal)
+    {
+        if (arguments is [Completion.Request, .. var typed])
+        {
+            terminal.WriteLines(Completion.Suggest(CreateRoot(), typed));
+            return;
+        }
+
+        var path = CommandPath.Find(CreateRoot(), arguments);
+        if (path is { Commands.Count: 1, UnknownWord: { } unknown })
+        {
+            throw new CommandException(
+                ExitCode.Error, $"unknown command \"{unknown}\" for \"etcdctl\"\nRun 'etcdctl --help' for usage.");
+        }
+
+        Arguments parsed = path.Parse();
+        if (parsed.IsOn(Flag.Help) || path.Command.Run is not { } run)
+        {
+            terminal.Write(HelpText.Of(path));
+            return;
+        }
+
+        GlobalFlags.ApplyVariables(parsed, path.InheritedFlags, terminal);
+        using var context = new CommandContext(parsed, terminal);
+        await run(context);
+    }
+}

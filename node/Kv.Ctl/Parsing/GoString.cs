@@ -1,0 +1,144 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using System.Text.Unicode;
+using Google.Protobuf;
+
+namespace Kv.Ctl.Parsing;
+
+/// <summary>Strings that can hold any bytes, as Go's can. A byte that is not valid UTF-8 is kept as the unpaired
+/// surrogate U+DC00 plus its value, so binary keys and values pass through arguments and output unchanged.</summary>
+internal static class GoString
+{
+    private const char FirstRawByte = '\uDC00';
+    private const string Escaped = "\a\b\f\n\r\t\v\\\"";
+    private const string EscapeLetters = "abfnrtv\\\"";
+
+    public static string ToText(this ByteString bytes) => Decode(bytes.Span);
+
+    public static ByteString ToBytes(this string text) => UnsafeByteOperations.UnsafeWrap(Encode(text));
+
+    public static string Decode(ReadOnlySpan<byte> bytes)
+    {
+        char[] text = new char[bytes.Length];
+        for (int length = 0; ;)
+        {
+            Utf8.ToUtf16(bytes, text.AsSpan(length), out int read, out int written, replaceInvalidSequences: false);
+            length += written;
+            if (read == bytes.Length)
+                return new string(text, 0, length);
+            text[length++] = (char)(FirstRawByte + bytes[read]);
+            bytes = bytes[(read + 1)..];
+        }
+    }
+
+    public static ReadOnlyMemory<byte> Encode(ReadOnlySpan<char> text)
+    {
+        byte[] bytes = new byte[Encoding.UTF8.GetByteCount(text)];
+        for (int length = 0; ;)
+        {
+            Utf8.FromUtf16(text, bytes.AsSpan(length), out int read, out int written, replaceInvalidSequences: false);
+            length += written;
+            if (read == text.Length)
+                return bytes.AsMemory(0, length);
+            bytes[length++] = unchecked((byte)text[read]);
+            text = text[(read + 1)..];
+        }
+    }
+
+    /// <summary>Formats a string literal, as Go's %q does.</summary>
+    public static string Quote(ReadOnlySpan<char> text)
+    {
+        var quoted = new StringBuilder("\"");
+        for (int length; !text.IsEmpty; text = text[length..])
+        {
+            bool isValid = Rune.DecodeFromUtf16(text, out Rune rune, out length) == OperationStatus.Done;
+            if (Escaped.IndexOf(text[0]) is >= 0 and int index)
+                quoted.Append('\\').Append(EscapeLetters[index]);
+            else if (isValid && IsPrintable(rune))
+                quoted.Append(text[..length]);
+            else if (!isValid || rune.IsAscii)
+                quoted.Append(CultureInfo.InvariantCulture, $"\\x{text[0] & 0xff:x2}");
+            else
+                quoted.Append(rune.IsBmp ? $"\\u{rune.Value:x4}" : $"\\U{rune.Value:x8}");
+        }
+
+        return quoted.Append('"').ToString();
+    }
+
+    /// <summary>Removes a string literal from the start of <paramref name="rest"/> and returns its value, or returns
+    /// null if there is no valid literal.</summary>
+    public static string? TakeQuoted(ref ReadOnlySpan<char> rest)
+    {
+        if (rest is not ['"' or '`', ..])
+            return null;
+        char quote = rest[0];
+        var value = new StringBuilder();
+        for (rest = rest[1..]; !rest.IsEmpty;)
+        {
+            char letter = rest[0];
+            rest = rest[1..];
+            if (letter == quote)
+                return value.ToString();
+            if (letter != '\\' || quote == '`')
+                value.Append(letter);
+            else if (!rest.IsEmpty && TakeEscape(ref rest) is { } escaped)
+                value.Append(escaped);
+            else
+                return null;
+        }
+
+        return null;
+    }
+
+    /// <summary>Splits a line of interactive input. Words may be in single or double quotes.</summary>
+    public static string[] Split(string line)
+    {
+        List<string> words = [];
+        for (ReadOnlySpan<char> rest = line.AsSpan().Trim(); !rest.IsEmpty; rest = rest.TrimStart())
+        {
+            if (rest[0] == '"')
+            {
+                words.Add(TakeQuoted(ref rest) ?? throw new CommandException(ExitCode.InvalidInput, "invalid syntax"));
+                continue;
+            }
+
+            bool isQuoted = rest[0] == '\'';
+            rest = isQuoted ? rest[1..] : rest;
+            int end = isQuoted ? rest.IndexOf('\'') : rest.IndexOfAny(' ', '\t');
+            words.Add((end < 0 ? rest : rest[..end]).ToString());
+            rest = end < 0 ? [] : rest[(end + 1)..];
+        }
+
+        return [.. words];
+    }
+
+    private static string? TakeEscape(ref ReadOnlySpan<char> rest)
+    {
+        char kind = rest[0];
+        if (EscapeLetters.IndexOf(kind) is >= 0 and int index)
+        {
+            rest = rest[1..];
+            return Escaped[index].ToString();
+        }
+
+        (int start, int end, int radix) = kind switch
+        {
+            'x' => (1, 3, 16),
+            'u' => (1, 5, 16),
+            'U' => (1, 9, 16),
+            _ => (0, 3, 8),
+        };
+        if (rest.Length < end)
+            return null;
+        if (GoNumber.FindFault(rest[start..end].ToString(), radix, isSigned: false, out Int128 code) is not null)
+            return null;
+        rest = rest[end..];
+        if (kind is 'u' or 'U')
+            return Rune.TryCreate((uint)code, out Rune rune) ? rune.ToString() : null;
+        return code <= byte.MaxValue ? Decode([(byte)code]) : null;
+    }
+
+    private static bool IsPrintable(Rune rune) => rune.Value == ' ' || Rune.GetUnicodeCategory(rune) is not
+        ((>= UnicodeCategory.SpaceSeparator and <= UnicodeCategory.PrivateUse) or UnicodeCategory.OtherNotAssigned);
+}
