@@ -11,9 +11,9 @@ public static class Etcdctl
 
     /// <summary>Runs the command line of this process and returns the exit code.</summary>
     /// <param name="arguments">The arguments that follow the program's name.</param>
-    public static async Task<int> RunAsync(string[] arguments)
+    public static async Task<int> RunAsync(string[] arguments, ICertificateReader certificates)
     {
-        using var terminal = new ProcessTerminal();
+        using var terminal = new ProcessTerminal(certificates);
         return await RunAsync(ProcessTerminal.RestoreBytes(arguments), terminal);
     }
 

@@ -49,7 +49,8 @@ internal static class GlobalFlags
                 if (!arguments.Has(flag) && !arguments.TrySet(flag, value, out string? fault))
                     throw new CommandException(ExitCode.Error, $"invalid value \"{value}\" for {name}: {fault}");
             }
-            else if ((name, value) is not (("ETCDCTL_API", "3") or ("ETCDCTL_WATCH_KEY" or "ETCDCTL_WATCH_RANGE_END", _)))
+            else if ((name[VariablePrefix.Length..], value)
+                is not (("API", "3") or ("WATCH_KEY" or "WATCH_RANGE_END", _)))
             {
                 terminal.Log(
                     "warn", "unrecognized environment variable", new JsonText().Add("environment-variable", name));

@@ -12,7 +12,7 @@ internal static class Program
     {
         (string program, string[] arguments) = InvokedName.Resolve(commandLine);
         if (program == InvokedName.Etcdctl)
-            return await Etcdctl.RunAsync(arguments);
+            return await Etcdctl.RunAsync(arguments, new CertificateReader());
         if (program == InvokedName.Etcdutl || NodeCommands.AreMeant(arguments))
             return new NodeCommands(new RealDisk(), Console.Out, Console.Error).Run(arguments);
         if (arguments is ["probe", string url])

@@ -99,7 +99,8 @@ internal static class EndpointCommands
 
     private static Task StatusAsync(CommandContext context) => QueryAsync(context, "status", StatusTitles, async url =>
     {
-        var status = await context.Connect(url).ReadAsync((member, call) => member.Maintenance.StatusAsync(new(), call));
+        var status = await context.Connect(url).ReadAsync(
+            (member, call) => member.Maintenance.StatusAsync(new(), call));
         return new EndpointRow(
             ToCells(url, status),
             new JsonText().Set("Endpoint", url).Add("Status", JsonFormat.Of(status)),
@@ -129,7 +130,8 @@ internal static class EndpointCommands
             {
                 rows.Add(await row);
             }
-            catch (CommandException failure) when (failure is RequestException or { Message: RequestException.TimedOut })
+            catch (CommandException failure) when (
+                failure is RequestException or { Message: RequestException.TimedOut })
             {
                 error = failure.Message;
                 context.Terminal.WriteErrorLine($"Failed to get the {subject} of endpoint {endpoint} ({error})");

@@ -4,7 +4,6 @@ using Grpc.Core;
 using Kv.Ctl.Connections;
 using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
-using Kv.Ctl.Terminals;
 using Kv.Storage;
 
 namespace Kv.Ctl.Commands;
@@ -76,7 +75,13 @@ internal static class SnapshotCommand
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw Failed($"could not open {path} ({FileError.Describe(path, failure)})");
+            string reason = failure switch
+            {
+                DirectoryNotFoundException => "no such file or directory",
+                UnauthorizedAccessException => "permission denied",
+                _ => failure.Message,
+            };
+            throw Failed($"could not open {path} (open {path}: {reason})");
         }
     }
 

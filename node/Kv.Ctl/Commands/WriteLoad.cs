@@ -22,7 +22,7 @@ internal sealed class WriteLoad(CommandContext context, string prefix, int keyBy
 
     /// <summary>Returns the time taken. After an interrupt it waits for pending writes, so none follows the cleanup.
     /// </summary>
-    /// <param name="duration">Spreads the writes evenly over this time, and drops those that do not fit into it.</param>
+    /// <param name="duration">Spreads the writes evenly over this time, and drops those that do not fit.</param>
     public async Task<TimeSpan> RunAsync(int writeCount, int clientCount, TimeSpan? duration)
     {
         TimeProvider time = context.Terminal.Time;

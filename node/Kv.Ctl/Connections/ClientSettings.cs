@@ -1,6 +1,7 @@
 using Etcdserverpb;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
+using Kv.Grpc.Discovery;
 
 namespace Kv.Ctl.Connections;
 
@@ -16,14 +17,14 @@ internal sealed record ClientSettings(
         string domain = flags.Text(GlobalFlags.Domain);
         bool allowsPlainText = flags.IsOn(GlobalFlags.InsecureDiscovery);
         string[] endpoints = domain.Length > 0
-            ? SrvDiscovery.Find(domain, flags.Text(GlobalFlags.ServiceName), allowsPlainText)
+            ? Discover(domain, flags.Text(GlobalFlags.ServiceName), allowsPlainText)
             : flags.Text(GlobalFlags.Endpoints)
                 .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (endpoints.Length == 0)
             throw new CommandException(ExitCode.BadConnection, "etcdclient: no available endpoints");
 
         // DNS responses can be forged, so secure discovery requires a certificate for the domain itself.
-        var tls = new TlsSettings(flags, GlobalFlags.Credentials)
+        var tls = new TlsSettings(flags, GlobalFlags.Credentials, terminal.Certificates)
         {
             SkipsVerification = flags.IsOn(GlobalFlags.SkipVerify),
             ServerName = domain.Length == 0 || allowsPlainText ? null : domain,
@@ -34,8 +35,23 @@ internal sealed record ClientSettings(
     }
 
     public static ClientSettings ForDestination(
-        string endpoint, Arguments flags, CredentialFlags names, Terminal terminal) =>
-        new([endpoint], new(flags, names), ReadLogin(flags, names, terminal, "Destination Password: "), flags);
+        string endpoint, Arguments flags, CredentialFlags names, Terminal terminal)
+    {
+        var tls = new TlsSettings(flags, names, terminal.Certificates);
+        return new ClientSettings([endpoint], tls, ReadLogin(flags, names, terminal, "Destination Password: "), flags);
+    }
+
+    private static string[] Discover(string domain, string name, bool allowsPlainText)
+    {
+        string[] urls = [.. Find("https", "_etcd-client-ssl"), .. allowsPlainText ? Find("http", "_etcd-client") : []];
+        return urls.Length > 0
+            ? urls
+            : throw new CommandException(ExitCode.Error, $"dns lookup errors: no usable SRV records in {domain}");
+
+        IEnumerable<string> Find(string scheme, string service) =>
+            SrvRecord.Lookup($"{service}{(name.Length > 0 ? "-" : "")}{name}._tcp.{domain}")
+                .Select(record => $"{scheme}://{record.Target}.:{record.Port}");
+    }
 
     private static AuthenticateRequest? ReadLogin(
         Arguments flags, CredentialFlags names, Terminal terminal, string prompt)

@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Grpc.Core;
 using Kv.Ctl.Output;
 using Kv.Ctl.Terminals;
+using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Ctl.Connections;
 

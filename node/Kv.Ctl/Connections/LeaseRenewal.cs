@@ -39,7 +39,8 @@ internal sealed class LeaseRenewal(ClusterClient client, long id)
     private static TimeSpan Limit(TimeSpan time) => TimeSpan.FromTicks(Math.Clamp(time.Ticks, 0, IntervalMax.Ticks));
 
     // A frozen member gets only part of the time, so that another can still renew the lease.
-    private async Task<LeaseKeepAliveResponse> AttemptAsync(MemberConnection member, CallOptions options, TimeSpan limit)
+    private async Task<LeaseKeepAliveResponse> AttemptAsync(
+        MemberConnection member, CallOptions options, TimeSpan limit)
     {
         using var attempt = CancellationTokenSource.CreateLinkedTokenSource(options.CancellationToken);
         attempt.CancelAfter(Limit(limit));

@@ -42,7 +42,8 @@ internal sealed class MemberPicker(ClientSettings settings) : IDisposable
 
     private async Task<MemberConnection> ReachAsync(MemberConnection member, CancellationToken cancelled)
     {
-        int behind = _failureCounts.GetValueOrDefault(member) - _members.Min(_failureCounts.GetValueOrDefault);
+        int fewest = _members.Min(each => _failureCounts.GetValueOrDefault(each));
+        int behind = _failureCounts.GetValueOrDefault(member) - fewest;
         await Task.Delay(Handicap * Math.Clamp(behind, 0, HandicapsMax), cancelled);
         for (int steps = 1; !await member.RespondsAsync(cancelled); steps = Math.Min(2 * steps, RetryStepsMax))
             await Task.Delay(RetryStep * steps, cancelled);

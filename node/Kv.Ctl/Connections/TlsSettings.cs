@@ -1,9 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Ctl.Parsing;
-using Kv.Ctl.Terminals;
 using Kv.Grpc.Tls;
 
 namespace Kv.Ctl.Connections;
@@ -15,30 +13,24 @@ internal sealed class TlsSettings
     private readonly SslStreamCertificateContext? _identity;
     private readonly bool _forbidsPlainText;
 
-    public TlsSettings(Arguments flags, CredentialFlags names)
+    public TlsSettings(Arguments flags, CredentialFlags names, ICertificateReader files)
     {
         _forbidsPlainText = !flags.IsOn(names.PlainText);
-        string? certificate = ReadFile(flags, names.Certificate);
-        string? key = ReadFile(flags, names.Key);
+        (string? certificate, string? key) = (PathOf(flags, names.Certificate), PathOf(flags, names.Key));
         if (certificate is null != key is null)
         {
-            throw CommandException.BadArguments("KeyFile and CertFile must both be present"
-                + $"[key: {flags.Text(names.Key)}, cert: {flags.Text(names.Certificate)}]");
+            throw CommandException.BadArguments(
+                $"KeyFile and CertFile must both be present[key: {key}, cert: {certificate}]");
         }
 
         try
         {
-            _anchors = ReadFile(flags, names.Authority) is { } pem ? TrustAnchors.FromPem(pem) : null;
-            if (certificate is null)
-                return;
-            var chain = new X509Certificate2Collection();
-            chain.ImportFromPem(certificate);
-            _identity = SslStreamCertificateContext.Create(
-                X509Certificate2.CreateFromPem(certificate, key), chain, offline: true);
+            _anchors = PathOf(flags, names.Authority) is { } path ? files.ReadAuthorities(path) : null;
+            _identity = certificate is null ? null : files.ReadIdentity(certificate, key!);
         }
-        catch (Exception failure) when (failure is CryptographicException or ArgumentException)
+        catch (IOException failure)
         {
-            throw CommandException.BadArguments($"tls: cannot load the certificates: {failure.Message}");
+            throw CommandException.BadArguments(failure.Message);
         }
     }
 
@@ -75,20 +67,11 @@ internal sealed class TlsSettings
             : null;
     }
 
-    private static string? ReadFile(Arguments flags, Flag flag)
+    private static string? PathOf(Arguments flags, Flag flag) => flags.Text(flag) switch
     {
-        if (!flags.Has(flag))
-            return null;
-        string path = flags.Text(flag);
-        if (path.Length == 0)
-            throw CommandException.BadArguments($"empty string is passed to --{flag.Name} option");
-        try
-        {
-            return File.ReadAllText(path);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw CommandException.BadArguments(FileError.Describe(path, failure));
-        }
-    }
+        "" when flags.Has(flag) => throw CommandException.BadArguments(
+            $"empty string is passed to --{flag.Name} option"),
+        "" => null,
+        var path => path,
+    };
 }

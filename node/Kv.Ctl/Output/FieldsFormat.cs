@@ -42,7 +42,7 @@ internal sealed class FieldsFormat(bool isHex)
             [Field("Deleted", delete.Deleted), .. delete.PrevKvs.SelectMany(pair => Pair("Prev", pair))],
         TxnResponse txn =>
             [Field("Succeeded", txn.Succeeded), .. txn.Responses.SelectMany(each => Of(Responses.Unwrap(each))!)],
-        WatchResponse watch => watch.Events.SelectMany(string[] (change) =>
+        WatchResponse watch => watch.Events.SelectMany(IEnumerable<string> (change) =>
             [Field("Type", change.Type), .. Pair("Prev", change.PrevKv), .. Pair("", change.Kv)]),
         LeaseGrantResponse lease => [LeaseId("ID", lease.ID), Field("TTL", lease.TTL)],
         LeaseKeepAliveResponse lease => [LeaseId("ID", lease.ID), Field("TTL", lease.TTL)],
@@ -53,7 +53,7 @@ internal sealed class FieldsFormat(bool isHex)
         ],
         LeaseLeasesResponse list => list.Leases.Select(lease => LeaseId("ID", lease.ID)),
         MemberListResponse list => list.Members.SelectMany(Member),
-        AlarmResponse list => list.Alarms.SelectMany(string[] (alarm) =>
+        AlarmResponse list => list.Alarms.SelectMany(IEnumerable<string> (alarm) =>
             [Id("MemberID", alarm.MemberID), Field("AlarmType", alarm.Alarm), ""]),
         AuthRoleGetResponse role => role.Perm.SelectMany(Permission),
         AuthRoleListResponse list =>

@@ -78,7 +78,7 @@ internal sealed class Printer(Terminal terminal, string format, bool isHex)
         DeleteRangeResponse delete => delete.PrevKvs.SelectMany(Pair).Prepend($"{delete.Deleted}"),
         TxnResponse txn => txn.Responses.SelectMany(each => KeyLines(Responses.Unwrap(each)).Prepend(""))
             .Prepend(txn.Succeeded ? "SUCCESS" : "FAILURE"),
-        WatchResponse watch => watch.Events.SelectMany(string[] (change) =>
+        WatchResponse watch => watch.Events.SelectMany(IEnumerable<string> (change) =>
             [Responses.Show(change.Type), .. Pair(change.PrevKv), .. Pair(change.Kv)]),
         _ => throw new ArgumentException("The response has no keys.", nameof(response)),
     };

@@ -16,7 +16,7 @@ public static class Completion
             # bash completion for {{program}}
             _{{program}}() {
                 local before
-                read -ra before <<< "${COMP_LINE:0:COMP_POINT-${#2}}"
+                read -ra before <<< "${COMP_LINE:0:(COMP_POINT-${#2})}"
                 COMPREPLY=($(compgen -W "$("$1" {{Request}} "${before[@]:1}")" -- "$2"))
             }
             complete -o default -F _{{program}} {{program}}

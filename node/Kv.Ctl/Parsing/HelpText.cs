@@ -12,7 +12,8 @@ internal static class HelpText
         string usage = string.Join(' ', path.Commands.SkipLast(1).Select(each => each.Name).Append(command.Usage));
         string rest = command.Children.Count == 0
             ? "[flags]\n"
-            : $"[command]\n\nAvailable Commands:\n{Align([.. command.Children.Select(each => (each.Name, each.Summary))])}";
+            : "[command]\n\nAvailable Commands:\n"
+                + Align([.. command.Children.Select(each => (each.Name, each.Summary))]);
         return $"Usage:\n  {usage} {rest}\nFlags:\n{Of(path.Flags.Except(path.Commands[0].Flags))}";
     }
 

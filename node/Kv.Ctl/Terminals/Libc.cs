@@ -36,9 +36,6 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "tcsetattr")]
     public static partial int SetTerminalMode(int descriptor, int when, ReadOnlySpan<uint> mode);
 
-    [LibraryImport("libc", EntryPoint = "res_search", StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int QueryDns(string name, int recordClass, int recordType, Span<byte> response, int length);
-
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll(Span<int> request, nint count, int milliseconds);
 }

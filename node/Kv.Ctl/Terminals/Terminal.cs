@@ -5,7 +5,7 @@ using Kv.Ctl.Parsing;
 namespace Kv.Ctl.Terminals;
 
 /// <summary>The standard streams, variables and signals of a command. Tests replace it to run in-process.</summary>
-internal abstract class Terminal
+internal abstract class Terminal(ICertificateReader certificates)
 {
     private const int BatchLength = 32 * 1024;
 
@@ -13,6 +13,8 @@ internal abstract class Terminal
 
     /// <summary>Cancelled by SIGINT or SIGTERM after <see cref="TrapSignals"/>.</summary>
     public abstract CancellationToken Interrupted { get; }
+
+    public ICertificateReader Certificates => certificates;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -1,7 +1,12 @@
 using System.CommandLine;
+using System.Diagnostics;
+using Kv.Ctl.Parsing;
+using Kv.Replication;
+using Kv.Server.Configuration;
 using Kv.Server.Snapshots;
 using Kv.Server.Startup;
 using Kv.Storage;
+using Kv.Storage.Pages;
 
 namespace Kv.Server.Cli;
 
@@ -13,8 +18,10 @@ public sealed class NodeCommands
     private const int ExitOk = 0;
     private const int ExitError = 1;
     private const int ExitBadFormat = 4;
+    private const int ExitBadArguments = 128;
 
-    private static readonly string[] Names = ["snapshot", "hashkv", "defrag", "check", "copy"];
+    private static readonly TimeSpan LockRetryDelay = TimeSpan.FromMilliseconds(50);
+    private static readonly string[] Names = ["snapshot", "hashkv", "defrag", "check", "copy", "migrate"];
 
     private static readonly Dictionary<string, OutputFormat> Formats = new(StringComparer.Ordinal)
     {
@@ -35,6 +42,13 @@ public sealed class NodeCommands
         Recursive = true,
     };
 
+    private readonly Option<string> _timeout = new("--timeout")
+    {
+        Description = "how long defrag and migrate wait for the lock on the database file; 0 waits forever",
+        DefaultValueFactory = _ => "10s",
+        Recursive = true,
+    };
+
     public NodeCommands(IDisk disk, TextWriter output, TextWriter error)
     {
         _disk = disk;
@@ -51,11 +65,18 @@ public sealed class NodeCommands
     {
         var root = new RootCommand("Manages snapshots and the data files of a stopped node.")
         {
-            Snapshot(), HashKv(), Defrag(), Check(), Copy(), Version(),
+            Snapshot(), HashKv(), Defrag(), Check(), Copy(), Migrate(), Version(), CompletionScript(),
         };
         root.Options.Add(_format);
+        root.Options.Add(_timeout);
+        if (arguments is [Completion.Request, ..])
+        {
+            foreach (var item in root.Parse([.. arguments.Skip(1), ""]).GetCompletions())
+                _output.WriteLine(item.Label);
+            return ExitOk;
+        }
 
-        var parsed = root.Parse(arguments);
+        var parsed = root.Parse(arguments is [] or ["help", ..] ? [.. arguments.Skip(1), "--help"] : arguments);
         if (parsed.Errors.Count == 0)
             return parsed.Invoke(new InvocationConfiguration { Output = _output, Error = _error });
 
@@ -128,18 +149,70 @@ public sealed class NodeCommands
     {
         var directory = DataDirectory();
         var command = new Command("defrag", "Defragments the database file of a stopped node") { directory };
-        command.SetAction(parsed =>
-            Answer(parsed, () => Defragmentation.Run(_disk, parsed.GetRequiredValue(directory))));
+        command.SetAction(parsed => Answer(
+            parsed, () => WhenUnlocked(parsed, () => Defragmentation.Run(_disk, parsed.GetRequiredValue(directory)))));
         return command;
+    }
+
+    private Command Migrate()
+    {
+        var directory = DataDirectory();
+        var wal = WalDirectory();
+        var target = new Option<string>("--target-version") { Description = "3.5, 3.6 or 3.7", Required = true };
+        var force = new Option<bool>("--force") { Description = "change the version even if that is unsafe" };
+        var command = new Command("migrate", "Changes the storage version of a stopped node")
+        {
+            directory, wal, target, force,
+        };
+        command.SetAction(parsed =>
+        {
+            if (StorageMigration.ParseTarget(parsed.GetRequiredValue(target), out var version) is { } fault)
+            {
+                _error.WriteLine($"Error: {fault}");
+                return ExitBadArguments;
+            }
+
+            var files = new MemberFiles(parsed.GetRequiredValue(directory), parsed.GetValue(wal) ?? "");
+            var migration = new StorageMigration(_disk, files, version);
+            return Do(() => _error.WriteLine(WhenUnlocked(parsed, () => migration.Run(parsed.GetValue(force)))));
+        });
+        return command;
+    }
+
+    private Command CompletionScript()
+    {
+        var shell = new Argument<string>("shell").AcceptOnlyFromAmong("bash", "zsh", "fish", "powershell");
+        var command = new Command("completion", "Prints a shell completion script for etcdutl") { shell };
+        command.SetAction(parsed =>
+            _output.Write(Completion.Script(InvokedName.Etcdutl, parsed.GetRequiredValue(shell))));
+        return command;
+    }
+
+    /// <summary>Retries while the database file is locked: a node that was just stopped may still hold it.</summary>
+    private T WhenUnlocked<T>(ParseResult parsed, Func<T> run)
+    {
+        if (!GoDuration.TryParse(parsed.GetRequiredValue(_timeout), out TimeSpan limit))
+            throw new CommandFailedException("--timeout must be a duration, such as 10s");
+        long start = Stopwatch.GetTimestamp();
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            try
+            {
+                return run();
+            }
+            catch (PageFileLockedException) when (limit == TimeSpan.Zero || Stopwatch.GetElapsedTime(start) < limit)
+            {
+                if (isFirst)
+                    _error.WriteLine("waiting for another process to release the database file");
+                Task.Delay(LockRetryDelay).Wait();
+            }
+        }
     }
 
     private Command Check()
     {
         var directory = DataDirectory();
-        var wal = new Option<string?>("--wal-dir")
-        {
-            Description = "WAL directory, if it is outside the data directory",
-        };
+        var wal = WalDirectory();
         var command = new Command("check", "Checks the data files of a stopped node for corruption")
         {
             directory, wal,
@@ -152,6 +225,9 @@ public sealed class NodeCommands
         });
         return command;
     }
+
+    private static Option<string?> WalDirectory() =>
+        new("--wal-dir") { Description = "WAL directory, if it is outside the data directory" };
 
     private static Option<string> DataDirectory() =>
         new("--data-dir") { Description = "the node's data directory", Required = true };

@@ -20,11 +20,7 @@ internal sealed class RestoreCommand
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<string> _data = new("--data-dir")
-    {
-        Description = "data directory to create",
-        Required = true,
-    };
+    private readonly Option<string> _data = TextOption("--data-dir", "", "directory to create; NAME.etcd if empty");
 
     private readonly Option<string> _wal = TextOption(
         "--wal-dir", "", "WAL directory, if it is outside the data directory");
@@ -97,6 +93,7 @@ internal sealed class RestoreCommand
         {
             _file, _data, _wal, _name, _members, _token, _urls, _skip, _bump, _mark, _from, _sha256, _marker,
             _endpoint, _region,
+            new Option<ulong>("--initial-memory-map-size") { Description = "accepted for compatibility; no effect" },
         };
         command.SetAction((parsed, cancelled) => guard(() => RunAsync(parsed, cancelled)));
         return command;
@@ -142,7 +139,7 @@ internal sealed class RestoreCommand
             Members = RestoreOptions.ReadMembers(
                 parsed.GetRequiredValue(_members), self, parsed.GetRequiredValue(_urls)),
             Token = parsed.GetRequiredValue(_token),
-            DataDirectory = parsed.GetRequiredValue(_data),
+            DataDirectory = parsed.GetValue(_data) is { Length: > 0 } directory ? directory : $"{self}.etcd",
             WalDirectory = parsed.GetRequiredValue(_wal),
             SkipsHashCheck = parsed.GetValue(_skip),
             BumpRevision = raise,

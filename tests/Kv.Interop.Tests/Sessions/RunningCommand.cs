@@ -36,6 +36,8 @@ public sealed class RunningCommand : IDisposable
         _process.BeginErrorReadLine();
     }
 
+    public int Id => _process.Id;
+
     public async Task TypeAsync(string text)
     {
         await _process.StandardInput.WriteLineAsync(text);

@@ -23,6 +23,9 @@ public sealed class SessionPlayer(
     private IReadOnlyDictionary<string, string> Environment { get; } =
         new Dictionary<string, string> { ["ETCDCTL_API"] = "3" };
 
+    /// <summary>Runs the foreground commands, given their arguments and input, without starting a process.</summary>
+    public Func<IReadOnlyList<string>, string, Task<ProgramRun>>? RunInProcess { get; init; }
+
     public async Task<IReadOnlyList<string>> PlayAsync(IReadOnlyList<SessionStep> steps)
     {
         foreach (SessionStep step in steps)
@@ -65,7 +68,8 @@ public sealed class SessionPlayer(
 
     private async Task RunAsync(SessionStep.Run step)
     {
-        ProgramRun run = await ProgramRun.StartAsync(etcdctl, Words(step.Command), Expand(step.Input), Environment);
+        ProgramRun run = await (RunInProcess?.Invoke(Words(step.Command), Expand(step.Input))
+            ?? ProgramRun.StartAsync(etcdctl, Words(step.Command), Expand(step.Input), Environment));
         if (step.Capture is not null)
         {
             Match match = Regex.Match(run.Output, step.Capture.Pattern);

@@ -1,0 +1,15 @@
+using System.Net.Security;
+using Kv.Ctl;
+using Kv.Grpc.Tls;
+using Kv.Server.Tls;
+
+namespace Kv.Server.Cli;
+
+/// <summary>Gives etcdctl the server's parsers, so that both accept the same certificates and keys.</summary>
+public sealed class CertificateReader : ICertificateReader
+{
+    public TrustAnchors ReadAuthorities(string path) => AuthorityFile.Read(path, File.ReadAllBytes);
+
+    public SslStreamCertificateContext ReadIdentity(string certificatePath, string keyPath) =>
+        TlsIdentity.Read(certificatePath, keyPath, File.ReadAllBytes).Context;
+}
