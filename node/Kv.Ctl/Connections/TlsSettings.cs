@@ -1,0 +1,77 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Kv.Ctl.Parsing;
+using Kv.Grpc.Tls;
+
+namespace Kv.Ctl.Connections;
+
+/// <summary>The certificates that the client trusts and presents.</summary>
+internal sealed class TlsSettings
+{
+    private readonly TrustAnchors? _anchors;
+    private readonly SslStreamCertificateContext? _identity;
+    private readonly bool _forbidsPlainText;
+
+    public TlsSettings(Arguments flags, CredentialFlags names, ICertificateReader files)
+    {
+        _forbidsPlainText = !flags.IsOn(names.PlainText);
+        (string? certificate, string? key) = (PathOf(flags, names.Certificate), PathOf(flags, names.Key));
+        if (certificate is null != key is null)
+        {
+            throw CommandException.BadArguments(
+                $"KeyFile and CertFile must both be present[key: {key}, cert: {certificate}]");
+        }
+
+        try
+        {
+            _anchors = PathOf(flags, names.Authority) is { } path ? files.ReadAuthorities(path) : null;
+            _identity = certificate is null ? null : files.ReadIdentity(certificate, key!);
+        }
+        catch (IOException failure)
+        {
+            throw CommandException.BadArguments(failure.Message);
+        }
+    }
+
+    public bool SkipsVerification { get; init; }
+
+    /// <summary>The name that server certificates must have; null for the host of each endpoint.</summary>
+    public string? ServerName { get; init; }
+
+    /// <summary>Whether endpoints without a scheme use TLS.</summary>
+    public bool IsRequested => _forbidsPlainText || _anchors is not null || _identity is not null || SkipsVerification;
+
+    public SslClientAuthenticationOptions CreateOptions(string host) => new()
+    {
+        CertificateChainPolicy = _anchors?.NewPolicy()
+            ?? new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true },
+        ClientCertificateContext = _identity,
+
+        // Throwing, unlike returning false, brings the reason into the error message.
+        RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+            FindFault(ServerName ?? host, certificate as X509Certificate2, chain, errors) is { } fault
+                && !SkipsVerification ? throw new AuthenticationException(fault) : true,
+    };
+
+    private string? FindFault(string host, X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (certificate is null || chain is null)
+            return "tls: the server sent no certificate";
+        if (!CertificateNames.AreFor(certificate, host))
+            return $"x509: certificate is not valid for {host}";
+        if (_anchors is not null)
+            return _anchors.FindFault(certificate, chain, CertificateUse.Serving);
+        return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
+            ? "x509: certificate signed by unknown authority, or expired"
+            : null;
+    }
+
+    private static string? PathOf(Arguments flags, Flag flag) => flags.Text(flag) switch
+    {
+        "" when flags.Has(flag) => throw CommandException.BadArguments(
+            $"empty string is passed to --{flag.Name} option"),
+        "" => null,
+        var path => path,
+    };
+}
