@@ -1,8 +1,8 @@
-// Holds Kubernetes objects, one in JSON on each line of the input, against Kubernetes' own schemas:
+// Validates objects against the Kubernetes schemas. Reads one JSON object per line from standard input.
 //
-//   node check-objects.js FOLDER      FOLDER is what get-kubernetes-models.sh left
+//   node check-objects.js FOLDER      FOLDER is the path that get-kubernetes-models.sh prints
 //
-// Prints a line for each: "ok KIND", "unknown KIND" if Kubernetes has no such kind, or "wrong KIND NAME: why".
+// Prints one line per object: "ok KIND", "unknown KIND" if Kubernetes has no such kind, or "wrong KIND NAME: reason".
 const path = require("path");
 const models = path.join(process.argv[2], "node_modules", "kubernetes-models");
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Fetches a real etcd from Debian without installing it, for the tests that compare ours with it.
+# Downloads and unpacks Debian's etcd, for the tests that compare kv-node with it.
 #
-#   tests/tools/get-etcd.sh 3.5.30      leaves  ${KV_CACHE:-<repository>/.cache}/etcd-3.5.30/usr/bin/{etcd,etcdctl,etcdutl}
+#   tests/tools/get-etcd.sh 3.5.30      prints ${KV_CACHE:-<repository>/.cache}/etcd-3.5.30
 #
-# Where Debian's packages come from is read from this machine's own apt sources, so that a mirror or an archive that it
-# is bound to is used here too; only the suite is replaced. apt's own state is left alone.
+# That folder contains usr/bin/{etcd,etcdctl,etcdutl}. The script uses the mirrors in this machine's apt sources and
+# replaces only the suite. It installs nothing and does not change apt's state.
 set -euo pipefail
 
 version=${1:?usage: get-etcd.sh VERSION}
@@ -30,8 +30,8 @@ apt_options=(
     -q=2
 )
 
-# The addresses of Debian proper among the machine's sources (not of its security archive), then for each that is
-# frozen at a date the plain path on the same host: a frozen archive may be older than the version asked for.
+# Prints the Debian mirrors in the apt sources, except the security archive. A dated snapshot may be too old to have
+# the requested version, so the undated path on the same host is printed too.
 addresses() {
     local found
     found=$( {

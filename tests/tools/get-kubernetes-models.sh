@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# Fetches Kubernetes' own schemas, as npm's kubernetes-models has them, without installing them, for the test of what the
-# charts render.
+# Downloads the Kubernetes schemas (npm's kubernetes-models), for the test that validates the rendered charts.
 #
-#   tests/tools/get-kubernetes-models.sh      leaves and prints  ${KV_CACHE:-<repository>/.cache}/kubernetes-models-4.5.1
+#   tests/tools/get-kubernetes-models.sh      prints ${KV_CACHE:-<repository>/.cache}/kubernetes-models-4.5.1
 set -euo pipefail
 
 version=4.5.1

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Fetches Kubernetes' own API server, controllers and scheduler from conda-forge, for the tests that play scenarios on them.
+# Downloads the Kubernetes API server, controller manager and scheduler from conda-forge, for the scenario tests.
 #
 #   tests/tools/get-kubernetes.sh      prints the folder of the programs
 #
-# Wants micromamba. They are kept in ${KV_CACHE:-<repository>/.cache}.
+# Needs micromamba. The programs are kept in ${KV_CACHE:-<repository>/.cache}.
 set -euo pipefail
 version=1.34.3
 root=$(cd "$(dirname "$0")/../.." && pwd)

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# Fetches Prometheus and promtool from Debian's package without installing it, for the tests of the charts' alerts.
+# Downloads and unpacks Debian's Prometheus package, for the tests of the charts' alerts.
 #
-#   tests/tools/get-promtool.sh      leaves and prints  ${KV_CACHE:-<repository>/.cache}/promtool  with both programs
+#   tests/tools/get-promtool.sh      prints ${KV_CACHE:-<repository>/.cache}/promtool
+#
+# That folder contains prometheus and promtool.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -10,7 +12,7 @@ target=${KV_CACHE:-$root/.cache}/promtool
 if [ ! -x "$target/promtool" ] || [ ! -x "$target/prometheus" ]; then
     scratch=$(mktemp -d)
     trap 'rm -rf "$scratch"' EXIT
-    # A scratch folder of root's alone cannot be written by the user that apt fetches as.
+    # apt normally downloads as an unprivileged user, which cannot write to root's temporary folder.
     (cd "$scratch" && apt-get -o APT::Sandbox::User=root -q=2 download prometheus > /dev/null)
     dpkg -x "$scratch"/prometheus_*.deb "$scratch/tree"
     mkdir -p "$target"

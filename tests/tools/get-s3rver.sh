@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Fetches s3rver, a small store that speaks S3, from npm without installing it, for the tests of snapshots that are kept
-# in one.
+# Downloads s3rver, a small S3-compatible server, from npm, for the tests of snapshots in S3.
 #
-#   tests/tools/get-s3rver.sh      leaves and prints  ${KV_CACHE:-<repository>/.cache}/s3rver-3.7.1  with node_modules
+#   tests/tools/get-s3rver.sh      prints ${KV_CACHE:-<repository>/.cache}/s3rver-3.7.1
+#
+# That folder contains node_modules.
 set -euo pipefail
 
 version=3.7.1

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a command in a network of its own, in which 127/8 and 10/8 are this machine and nothing else can be reached:
+# Runs a command in a new network namespace. 127.0.0.0/8 and 10.0.0.0/8 are local there; other hosts are unreachable.
 #
 #   tests/tools/in-network.sh COMMAND [ARGUMENT...]
 set -euo pipefail
