@@ -115,6 +115,7 @@ public sealed class SnapshotCleanup(
         {
             Metadata = new V1ObjectMeta { Name = snapshot.Name(), Uid = snapshot.Uid() },
             Spec = snapshot.Spec,
+            Status = new KvSnapshotStatus { Location = snapshot.Status?.Location },
         }));
         job.Spec.Template.Metadata!.Labels![SnapshotNames.JobLabel] = name;
         job.Spec.TtlSecondsAfterFinished = JobTtlSeconds;
