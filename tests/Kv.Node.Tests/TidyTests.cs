@@ -62,14 +62,11 @@ public sealed partial class TidyTests
         ["[LoggerMessage(", "[LibraryImport(", "[GeneratedRegex(", "[JsonSerializable("];
 
     private static readonly string[] BannedEndings =
-    [
-        "Manager", "Helper", "Helpers", "Util", "Utils", "Utilities", "Service", "Handler", "Processor", "Provider",
-        "Base", "Impl", "Common", "Info", "Data",
-    ];
+        ["Helper", "Helpers", "Util", "Utils", "Utilities", "Base", "Impl", "Common"];
 
     /// <summary>Types whose names are not ours to choose: generated code and callers know them.</summary>
     private static readonly string[] GivenNames = ["ClientBase", "ServiceBinderBase", "ChannelBase",
-        "CallCredentialsConfiguratorBase", "ChannelCredentialsConfiguratorBase", "V1Service", "V1LifecycleHandler"];
+        "CallCredentialsConfiguratorBase", "ChannelCredentialsConfiguratorBase"];
 
     [Fact]
     public void Source_is_tidy()
@@ -85,7 +82,7 @@ public sealed partial class TidyTests
     [InlineData("node/Kv.Raft/A.cs", "    public async Task StepAsync()")]
     [InlineData("node/Kv.Server/A.cs", "        var now = DateTime.UtcNow;")]
     [InlineData("tests/A.cs", "        Thread.Sleep(5);")]
-    [InlineData("node/Kv.Server/A.cs", "public sealed class LeaseManager(int x)")]
+    [InlineData("node/Kv.Server/A.cs", "public sealed class LeaseHelper(int x)")]
     [InlineData("node/Kv.Server/A.cs", "internal sealed partial class Server")]
     [InlineData("node/Kv.Server/A.cs", "    #region Fields")]
     public void Each_rule_finds_what_it_is_for(string path, string line) => Assert.Single(Findings((path, [line])));

@@ -28,6 +28,9 @@ internal static class CommandTable
             "uninstall.yaml")),
         ("kubectl delete crd", How.Followed),
         ("kubectl explain", How.Run),
+        ("kubectl exec", How.Test(
+            "Kv.Operator.Tests/RealNodes/ReadmeTests.cs", "The_documented_commands_install_use_and_uninstall_a_cluster",
+            "kubectl exec store-0 -- etcdctl")),
         ("kubectl logs", How.Followed),
         ("kubectl top", How.Not("there is no server of metrics, which is not ours")),
         ("kubectl debug", How.Not("the kubelet of the sandbox knows no ephemeral containers")),
@@ -40,7 +43,7 @@ internal static class CommandTable
         ("docker build", How.Test(
             "Kv.Operator.Tests/Charts/ImageTests.cs", "An_image_runs_its_program_as_nobody_and_says_how_it_is",
             "BuiltImages images")), // which are built by these very lines
-        ("release/", How.Not("it needs a registry, and compiles the node once more for each architecture")),
+        ("release", How.Not("it needs a registry, and compiles the node once more for each architecture")),
         ("cosign verify", How.Not("there is no registry with signed images")),
         ("docker push", How.Not("there is no registry to push to")),
         ("kind load", How.Not("kind needs a Docker engine")),
