@@ -5,6 +5,7 @@
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
 require buildah
+host=linux/$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
 
 for image in "${images[@]}"; do
     program=${image%:*}
@@ -13,8 +14,10 @@ for image in "${images[@]}"; do
     [[ $image != *-etcd ]] || options+=(--target etcd)
     buildah manifest rm "$list" &> /dev/null || true # left by an earlier build
     for architecture in "${architectures[@]}"; do
-        # The OCI format has no field for the health check. TARGETARCH is explicit so that it is in the cache key.
+        # The OCI format has no field for the health check. Older versions of buildah do not set the platform
+        # arguments, and a stage without --platform inherits the platform of the stage before it.
         buildah build --layers --format docker --platform "linux/$architecture" --manifest "$list" \
+            --build-arg BUILDPLATFORM="$host" --build-arg TARGETPLATFORM="linux/$architecture" \
             --build-arg TARGETARCH="$architecture" "${options[@]}" "$@" .
     done
 done

@@ -18,7 +18,7 @@ public static class ClusterPlan
         ("delete", EndRules.Delete),
         ("pause", EndRules.Pause),
         ("specification", EndRules.RefuseInvalid),
-        ("take in hand", StartRules.TakeInHand),
+        ("add finalizer", StartRules.TakeInHand),
         ("foreign objects", StartRules.RefuseForeignObjects),
         ("recovery", RecoveryRules.Recover),
         ("recall", StartRules.Recall),

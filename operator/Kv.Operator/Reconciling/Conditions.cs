@@ -19,7 +19,7 @@ public static class Conditions
         ["delete"] = "Deleting",
         ["pause"] = "Paused",
         ["specification"] = "InvalidSpec",
-        ["take in hand"] = "Forming",
+        ["add finalizer"] = "Forming",
         ["foreign objects"] = "ForeignObject",
         ["recovery"] = "Recovering",
         ["recall"] = "Recalling",
