@@ -4,8 +4,8 @@
 #   tests/run.sh                     all test projects
 #   tests/run.sh Kv.Node.Tests       only those named
 #
-# Wants a Debian machine with the .NET SDK; what else the tests need, such as a real etcd to compare with, it installs
-# (as root or by sudo) if it is missing, without starting it as a service. The last line says how it went, and the exit
+# Needs Debian with the .NET SDK. Missing test dependencies, such as a real etcd to compare with, are installed
+# (as root or with sudo) but not started as services. The last line of output gives the result, and the exit
 # code is not 0 if anything failed.
 set -uo pipefail
 cd "$(dirname "$0")/.."
@@ -14,7 +14,7 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 MSBUILDDISABLENODEREUSE=1
 etcd_versions=(3.5.30 3.5.16) # answers are compared with the first; the second writes stale member lists
 project_seconds_max=2400      # a test that hangs must not hang the run
 
-wrap=() # what tests run in
+wrap=() # command that wraps each test run
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
@@ -24,7 +24,7 @@ as_root() {
     if [ "$(id -u)" = 0 ]; then "$@"; else sudo -n "$@"; fi
 }
 
-# A package may start its service when it is installed; policy-rc.d is Debian's way to say no.
+# A package may start its service when it is installed; policy-rc.d is Debian's way to prevent that.
 install_packages() {
     local policy=/usr/sbin/policy-rc.d made=no status=0
     if [ ! -e "$policy" ]; then
@@ -102,7 +102,7 @@ build() {
     return "$status"
 }
 
-# The images, and out of one of them the node that ships: tests start hundreds of those, as machine code is quick to start.
+# Builds the images and extracts the shipped node. Tests start hundreds of nodes, and the native binary starts quickly.
 images() {
     export KV_IMAGE_STORAGE=$PWD/artifacts/images # the tests of the images find them there
     bash tests/tools/build-images.sh "$KV_IMAGE_STORAGE" artifacts/published > "$scratch/images" 2>&1 ||
@@ -120,8 +120,8 @@ end_format() {
     wait "$formatting" || { cat "$scratch/format"; return 1; }
 }
 
-# The operator, and what the sandbox takes for Kubernetes, are judged by Kubernetes itself, which keeps its objects in a node
-# of ours. Without micromamba, which fetches it, all of it is done in the sandbox.
+# The operator and the sandbox's fake Kubernetes are tested against real Kubernetes, which stores its objects in
+# kv-node. If micromamba is not available to download Kubernetes, all tests use the sandbox.
 run_operator_tests() {
     local programs wrap=() not_real=()
     if ! command -v micromamba > /dev/null; then

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# What auth costs a lone member of ours that knows USERS (1000) users and ROLES (100) roles: puts and ranges of one of
-# them with auth on, and the same without, in turn; then the 99th percentile of 500 puts a second while 50 log in each
-# second (bcrypt cost 10), and while nobody does.
+# Measures the cost of auth on a single kv-node with USERS (1000) users and ROLES (100) roles. Runs one user's puts
+# and ranges with auth on and off, in turn. Then measures the 99th percentile of 500 puts a second, with and without
+# 50 logins a second (bcrypt cost 10).
 #
 #   tests/Kv.Benchmarks/auth.sh                 5 pairs
 #
-# Settings: those of measure.sh but SIDES, USERS, ROLES
+# Settings: USERS, ROLES, and those of measure.sh except SIDES
 set -euo pipefail
 
 members=1
@@ -20,7 +20,7 @@ api() { # path, JSON
     curl -sS -f --max-time 10 "http://$(client_of 1)/v3/$1" -d "$2"
 }
 
-# Many calls by one curl: a line for each on the input, path and JSON.
+# Makes many calls with one curl process. Each input line holds a path and JSON.
 api_all() {
     local path json between=
     while read -r path json; do
@@ -51,7 +51,7 @@ make_users() {
     } | api_all
 }
 
-# The one whose load is measured: her password has been hashed at the usual cost.
+# The user whose load is measured. Its password is hashed at the usual cost.
 make_bench() {
     printf '%s\n' 'auth/user/add {"name":"bench","password":"secret"}' 'auth/user/grant {"user":"bench","role":"all"}' \
         'auth/user/grant {"user":"bench","role":"role1"}' | api_all
@@ -80,7 +80,7 @@ measure_all() { # column
 }
 
 paced() { # seconds, connections, requests a second of each, frame, method, log
-    rm -f "$6" # h2load would go on with it
+    rm -f "$6" # h2load would append to it
     timeout 60 h2load -c "$2" -m 100 -t 1 --rps "$3" -D "$1" "--data=$4" --log-file="$6" \
         -H 'content-type: application/grpc' -H 'te: trailers' "${headers[@]}" \
         "http://$(client_of 1)/etcdserverpb.$5" > "$data/paced.$(basename "$6")"
@@ -94,7 +94,7 @@ logged_in() {
 measure_logins() {
     local pid before
     scenario=puts_500_per_s
-    paced 3 1 500 "$data/put.frame" KV/Put "$data/warm.log" # and to warm up; of many connections all send at once
+    paced 3 1 500 "$data/put.frame" KV/Put "$data/warm.log" # also warms up; multiple connections would all send at once
     for pair in $(seq 1 "$PAIRS"); do
         column=second
         paced "$SECONDS_EACH" 1 500 "$data/put.frame" KV/Put "$data/puts.log"
@@ -124,7 +124,7 @@ extra=()
 start_servers ours
 make_bench
 for pair in $(seq 1 "$PAIRS"); do
-    # Who goes first changes from pair to pair.
+    # The order alternates between pairs.
     if [ $((pair % 2)) = 1 ]; then turns="off on"; else turns="on off"; fi
     for turn in $turns; do
         if [ "$turn" = off ]; then

@@ -11,7 +11,7 @@
 #             failover                    the leader is killed with -9 under load (20 times with PAIRS=20): the longest
 #                                         time without an acknowledged put
 #             catchup                     a member that was away for CATCHUP_MIB (1024) of writes is started again and
-#                                         sent a snapshot: time until it has all, growth of the leader's memory meanwhile
+#                                         sent a snapshot: time until it has caught up, and the leader's memory growth
 # Settings:   those of measure.sh
 set -euo pipefail
 
@@ -21,7 +21,7 @@ scenarios=("$@")
 source "$(dirname "$0")/measure.sh"
 CATCHUP_MIB=${CATCHUP_MIB:-1024}
 
-endpoints() { # of all that run
+endpoints() { # of all running members
     local number
     for number in "${!pids[@]}"; do printf 'http://%s ' "$(client_of "$number")"; done
 }
@@ -76,7 +76,7 @@ run_failover() {
         done))
     timeout 60 "${load[@]}" > "$data/out" &
     pid=$!
-    # Into the run: some seconds of load before, and some after.
+    # Kill the leader mid-run, with a few seconds of load before and after.
     sleep 2
     stop_member "$killed" KILL
     wait "$pid"
@@ -84,7 +84,7 @@ run_failover() {
     [ "$(told items_per_second)" -gt 0 ] || { echo "nothing was written" >&2; exit 1; }
 }
 
-# etcd 3.5 has the second flag as an experimental one only, and ours has none such.
+# In etcd 3.5 the second flag has only an experimental form, which kv-node does not have.
 flags_catchup() {
     local entries=--snapshot-catchup-entries
     [ "$side" = ours ] || entries=--experimental-snapshot-catchup-entries
@@ -98,7 +98,7 @@ run_catchup() {
     kv_bench txn --sequential --span 100 --total $((CATCHUP_MIB * 10)) --keys $((CATCHUP_MIB * 1000)) \
         --value-bytes 1024 --clients 8 --duration 400
     wanted=$(metric "$leader" etcd_debugging_mvcc_current_revision)
-    echo 5 > "/proc/${pids[$leader]}/clear_refs" # the peak begins anew
+    echo 5 > "/proc/${pids[$leader]}/clear_refs" # resets the peak
     before=$(memory VmHWM)
     start=$(date +%s%N)
     start_member "$side" "$away"

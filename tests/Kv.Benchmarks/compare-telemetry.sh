@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# What it costs to watch the node: the load `put` of compare.sh on a lone member of ours, in turn
+# Measures the cost of telemetry. Runs the `put` load of compare.sh on a single kv-node in each of these modes:
 #
 #   off       nothing is exported or scraped
 #   scraped   /metrics is read every second
 #   metrics   metrics are exported by OTLP every second
-#   traces    and one put of a hundred is traced (all of them: SAMPLED=1)
+#   traces    as metrics, and one put in a hundred is traced (all of them: SAMPLED=1)
 #   before    off, with another build of the node: BEFORE=FOLDER/kv-node, else left out
 #
-# and a table of medians, with the ratio to `off`.
+# Prints a table of medians, with the ratio to `off`.
 #
 #   tests/Kv.Benchmarks/compare-telemetry.sh                                  5 rounds
 #   PAIRS=3 BEFORE=/tmp/old/kv-node tests/Kv.Benchmarks/compare-telemetry.sh
 #
-# Settings: those of measure.sh but SIDES, and SAMPLED (0.01).
+# Settings: those of measure.sh except SIDES, and SAMPLED (0.01).
 set -euo pipefail
 
 members=1
@@ -65,7 +65,7 @@ prepare
 collecting=$!
 : > "$results"
 for round in $(seq 1 "$PAIRS"); do
-    # Who goes first changes from round to round.
+    # The order changes between rounds.
     for turn in $(seq 0 $((${#variants[@]} - 1))); do
         variant=${variants[$(((turn + round - 1) % ${#variants[@]}))]}
         rm -rf "$data"/m[0-9]*

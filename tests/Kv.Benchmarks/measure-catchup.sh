@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Measures what it costs those who write that a member is sent a snapshot: three members, the leader takes 500 puts a
-# second, first undisturbed and then while one that was away for CATCHUP_MIB of writes catches up. Once with all three on
-# one disk, and once with that member's data in memory, as if it had a disk of its own: what is left is the leader's part.
+# Measures how sending a snapshot slows writes. The leader of three members takes 500 puts a second, first undisturbed,
+# then while a member that missed CATCHUP_MIB of writes catches up. One run has all three on one disk. The other keeps
+# that member's data in memory, as if it had its own disk, which isolates the cost on the leader.
 #
 #   tests/Kv.Benchmarks/measure-catchup.sh
 #
-# Prints for both how long it took and the 99th percentile of the puts alone and meanwhile: of the worst window of
-# WINDOW seconds, so that one second in which all stands still shows.
+# For both runs, prints the catch-up time and the 99th percentile of puts before and during it. Uses the worst window of
+# WINDOW seconds, so that a one-second stall is visible.
 #
 # Settings:   CATCHUP_MIB (1024), WINDOW (3), SIDE (ours; or etcd), and those of measure.sh
 set -euo pipefail
@@ -26,7 +26,7 @@ else
     extra+=(--experimental-snapshot-catchup-entries 100)
 fi
 
-# Not measured: the second in which the generator itself is being compiled.
+# The first second is not measured, because the load generator is still being compiled.
 look() { # file for the answer
     kv_bench put --rate 500 --clients 50 --connections 10 --keys 10000 --warmup 1 --duration $((WINDOW + 1))
     told p99_us >> "$1"
@@ -37,7 +37,7 @@ revision() { metric "$1" etcd_debugging_mvcc_current_revision; }
 catch_up() { # where
     local start seconds wanted
     rm -f "$data/alone" "$data/during"
-    for _ in 1 2 3 4; do look "$data/alone"; done # by now the log no longer goes back to where the member was left
+    for _ in 1 2 3 4; do look "$data/alone"; done # by now the log is compacted past the member's last entry
     wanted=$(revision "$leader")
     start=$(date +%s%N)
     start_member "$side" "$away"
@@ -53,7 +53,7 @@ away=1
 stop_member "$away" TERM
 kv_bench txn --sequential --span 100 --total $((CATCHUP_MIB * 10)) --keys $((CATCHUP_MIB * 1000)) \
     --value-bytes 1024 --clients 8 --duration 200
-sync # else what has just been written is still on its way
+sync # otherwise recent writes are still being flushed
 echo "| snapshot of | s, in whole windows | p99 alone, us | p99 meanwhile, us |"
 echo "|---|---|---|---|"
 catch_up "the same disk"

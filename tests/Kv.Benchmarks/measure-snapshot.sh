@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Measures what a snapshot of a large store costs those who write meanwhile: a lone member of ours with SNAPSHOT_MIB
+# Measures how taking a snapshot of a large store slows concurrent writes. A single kv-node with SNAPSHOT_MIB
 # of data takes 500 puts a second, first undisturbed, then while `kv-node snapshot take` runs as the operator's Job does, and
 # undisturbed again, since a shared machine may get slower or faster meanwhile.
 #
 #   tests/Kv.Benchmarks/measure-snapshot.sh
 #
-# Prints the 99th percentile of the puts alone and meanwhile: of all of them, and by windows of 4 s that of the median
-# window, and of the worst, which tells more of the machine; and how much memory of its own (RssAnon: mapped pages of
-# files are not counted) the member takes more at most, and the Job in all. Fails if the median window more than doubles, or
+# Prints the 99th percentile of puts with and without the snapshot: overall, for the median 4 s window, and for the
+# worst window (which mostly reflects the machine). Also prints the member's peak memory growth and the Job's peak
+# memory (RssAnon, which excludes mapped files). Fails if the median window more than doubles, or if
 # either memory is 100 MiB or more.
 #
 # Settings:   SNAPSHOT_MIB (1024), and those of measure.sh
@@ -18,11 +18,11 @@ source "$(dirname "$0")/measure.sh"
 SNAPSHOT_MIB=${SNAPSHOT_MIB:-1024}
 BYTES_MAX=$((100 * 1024 * 1024))
 
-# The most that a process has of its own until it ends: pid, file for the answer. It reads in one go and starts no
-# processes, not even to sleep, as all that would show in what is measured.
+# Tracks a process's peak RssAnon until it exits. Arguments: pid, output file. Uses one read per sample and starts no
+# processes, not even sleep, because that would distort the measurement.
 follow_peak() {
     local peak=0 status never
-    exec {never}<> <(:) # says nothing, and does not end
+    exec {never}<> <(:) # never delivers data or EOF
     while read -r -N 8192 status < "/proc/$1/status" || [[ $status = *RssAnon:* ]]; do
         status=${status#*RssAnon:}
         status=$((${status%%kB*} * 1024))
@@ -50,21 +50,21 @@ now() { date +%s%6N; }
 prepare
 start_servers ours
 kv_bench put --sequential --total "$SNAPSHOT_MIB" --keys "$SNAPSHOT_MIB" --value-bytes $((1024 * 1024)) --clients 4
-sync                     # else what has just been loaded is still being written
+sync                     # otherwise the loaded data is still being flushed
 timeout 600 h2load -c 10 -m 50 -t 1 --rps=50 -D 600 "--data=$data/put.frame" -H 'content-type: application/grpc' \
     -H 'te: trailers' --log-file="$data/h2.log" "http://$(client_of 1)/etcdserverpb.KV/Put" > /dev/null &
 load=$!
-sleep 30                 # to warm up, and to have the log of the loading compacted and its files deleted
+sleep 30                 # warm up, and wait until the load's log is compacted and its files are deleted
 alone=$(now)
 sleep 20
 before=$(memory RssAnon)
 started=$(now)
 
-# As the operator's Job sets them.
+# The same settings as in the operator's Job.
 DOTNET_GCGen0MaxBudget=400000 timeout 300 "${node[@]}" snapshot take \
     --endpoints "http://$(client_of 1)" --to "file://$data/snapshot.db" --owner measure --scratch "$data" > "$data/taken" 2>&1 &
 job=$!
-# timeout is a process of its own, and the Job its child.
+# timeout is a separate process, and the Job is its child.
 taker=
 for _ in $(seq 1 100); do
     taker=$(pgrep -P "$job" || true)

@@ -1,11 +1,11 @@
-# Sourced by compare.sh, compare-cluster.sh and others: servers of ours and of a real etcd 3.5 started in turn, loads on
-# them, and a table of medians and ratios. Wants: scenarios (an array, each with a function run_NAME) and members (how many).
+# Sourced by compare.sh, compare-cluster.sh and others. Starts kv-node and a real etcd 3.5 in turn, runs loads, and
+# prints medians and ratios. The caller sets scenarios (an array; each needs a function run_NAME) and members (a count).
 #
 # Settings:   PAIRS (5), WARMUP (300000) and REQUESTS (100000) of h2load, SECONDS_EACH of the timed ones (10),
 #             DATA (where data goes), SIDES ("ours etcd"; "etcd etcd" tries the script itself), KV_CACHE,
 #             KV_NODE (a published node; else it is published first, which takes minutes),
-#             SERVER_CPUS and LOAD_CPUS (as of taskset: "0" and "1" keep servers and h2load from taking each other's time)
-# Each server is fresh for each run, with its data on the same disk. Nothing runs longer than its bound.
+#             SERVER_CPUS and LOAD_CPUS (as for taskset: "0" and "1" keep servers and h2load from taking each other's time)
+# Each server is fresh for each run, with its data on the same disk. Every step has a time limit.
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 PAIRS=${PAIRS:-5}
@@ -17,9 +17,9 @@ on_load_cpus=(${LOAD_CPUS:+taskset -c "$LOAD_CPUS"})
 
 data=$(mktemp -d "${DATA:-/tmp}/kv-compare.XXXXXX")
 results=$data/results
-pids=()              # by the member's number, from 1; none at 0
-extra=()             # more flags of the servers
-headers=()           # more options of h2load
+pids=()              # indexed by member number, starting at 1
+extra=()             # extra server flags
+headers=()           # extra h2load options
 leader=1
 initial=
 
@@ -115,13 +115,13 @@ stop_servers() {
     for number in "${!pids[@]}"; do stop_member "$number" TERM; done
 }
 
-# Of all members together.
+# Summed over all members.
 cpu_ticks() {
     local pid
     for pid in "${pids[@]}"; do sed 's/.*) //' "/proc/$pid/stat"; done | awk '{ sum += $12 + $13 } END { print sum }'
 }
 
-# Of the leader, in bytes.
+# The leader's memory, in bytes.
 memory() { awk -v name="$1:" '$1 == name { print $2 * 1024 }' "/proc/${pids[$leader]}/status"; }
 
 note() { echo "$scenario $column $1 $2" >> "$results"; } # metric value
@@ -133,11 +133,11 @@ kv_bench() {
 told() { awk -v name="$1" '$1 == name { print $2 }' "$data/out"; }
 
 h2load_run() { # method, frame
-    # A server is started for months: what its first seconds cost (compiling, growing) is not measured, on either side.
+    # Servers run for months, so warm-up costs (compiling, growing) are not measured on either side.
     h2load_measure "$1" "$2" 100 10 "$WARMUP" "$REQUESTS"
 }
 
-# Of a log of h2load, in microseconds.
+# Computed from an h2load log, in microseconds.
 p99_of() { sort -n -k3,3 "$1" | awk '{ v[NR] = $3 } END { print v[int(NR * 0.99 + 0.5)] }'; }
 
 h2load_measure() { # method, frame, connections, streams, requests to warm up, requests to measure
@@ -152,8 +152,8 @@ h2load_measure() { # method, frame, connections, streams, requests to warm up, r
     note per_second "$(sed -nE 's/^finished in .*, ([0-9.]+) req\/s.*/\1/p' "$data/out")"
     note cpu_us "$(awk -v t=$((after - before)) -v n="$6" 'BEGIN { print t * 10000 / n }')"
 
-    # h2load writes its log by a system call for each answer. Where it shares the processors with the servers that takes a
-    # quarter of the faster one's rate and little of the slower one's: so what needs the log has a load of its own.
+    # h2load makes a system call to log each response. On shared CPUs, that costs the faster server a quarter of its
+    # rate and the slower server little. Metrics that need the log therefore use a separate run.
     "${load[@]}" -n "$6" --log-file="$data/h2.log" "$url" > "$data/out"
     must_have_succeeded "$6" "$data/out"
     note p99_us "$(p99_of "$data/h2.log")"
@@ -217,7 +217,7 @@ run_scenarios() {
     : > "$results"
     for scenario in "${scenarios[@]}"; do
         for pair in $(seq 1 "$PAIRS"); do
-            # Who goes first changes from pair to pair.
+            # The order alternates between pairs.
             if [ $((pair % 2)) = 1 ]; then turns="0 1"; else turns="1 0"; fi
             for turn in $turns; do
                 side=${sides[$turn]}

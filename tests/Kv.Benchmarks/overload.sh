@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Four times the load that three members can do, for a minute: how much of it they still do, what the leader's memory
-# comes to, whether it goes on leading and leases that are kept alive stay alive.
+# Sends three members four times their maximum load for a minute. Reports the remaining throughput, the leader's
+# memory, whether it stays leader, and whether renewed leases survive.
 #
 #   tests/Kv.Benchmarks/overload.sh          fails below 80 % of the maximum
 #
-# What they can do is measured for MAXIMUM_SECONDS before and after: a sprint of a few seconds is faster than can go on.
+# The maximum is measured for MAXIMUM_SECONDS before and after, because a short burst overstates the sustainable rate.
 #
 # Settings: SECONDS_EACH (60), GOODPUT (0.8), MAXIMUM_SECONDS (40)
 set -euo pipefail

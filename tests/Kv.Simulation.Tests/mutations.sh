@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# Breaks the rules that keep data safe, one at a time and by one line each, and shows the seed by which the simulator
-# notices:
+# Breaks the rules that keep data safe, using one single-line mutation at a time, and prints the seed with which the
+# simulator catches each mutation:
 #
 #   tests/Kv.Simulation.Tests/mutations.sh                      all of Mutations/*.patch
 #   tests/Kv.Simulation.Tests/mutations.sh vote-twice ...       those named
 #   tests/Kv.Simulation.Tests/mutations.sh --recorded ...       only the seeds that are written down, one for each
 #
-# Works in a copy of the sources. Tries first the seed that Mutations/caught.txt has; if that does not notice (any more),
-# as many seeds as continuous integration runs, and writes down the one that does. Fails if there is none.
+# Works in a copy of the sources. First tries the seed in Mutations/caught.txt. If that seed misses the mutation, tries
+# as many seeds as CI runs and records the one that catches it. Fails if no seed does.
 #
 #   KV_STEP            a command that each build and each run is passed to, such as "nice"
-#   KV_MUTATION_COPY   where the copy is, and stays; by default it is made and removed
-#   KV_SIM_SECONDS     how long seeds are looked for, for each break; 240 by default
+#   KV_MUTATION_COPY   where to keep the copy; default: a temporary directory
+#   KV_SIM_SECONDS     how long to search for a seed, per mutation; 240 by default
 set -uo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
@@ -27,7 +27,7 @@ else
     trap 'rm -rf "$copy"' EXIT
 fi
 
-# What differs gets the time of now, or what was built of a broken source would be taken for up to date.
+# Changed files get the current time. Otherwise output built from mutated source would look up to date.
 while IFS= read -r -d '' file; do
     [ -f "$root/$file" ] || continue
     cmp -s "$root/$file" "$copy/$file" && continue
@@ -44,11 +44,11 @@ build() {
     }
 }
 
-# A break changes one assembly, so only that is built, and takes the place of the sound one. It is built again only when
-# the product or the break has changed, so that another schedule is soon tried on all of them.
+# A mutation changes one assembly, so only that assembly is built and replaced. It is rebuilt only when the product
+# or the mutation has changed, so a new schedule can be tried quickly on all mutations.
 assembly_of() { sed -nE 's,^\+\+\+ b/node/([^/]+)/.*,\1,p' "$1"; }
 
-# What stands for these sources of the copy, and this file.
+# A fingerprint of the given sources in the copy and the given file.
 key_of() {
     (cd "$copy" && git -C "$root" ls-files -z -- "$1/*.cs" "$1/*.csproj" | xargs -0 cat -- "${2:-/dev/null}" 2>/dev/null) |
         sha256sum

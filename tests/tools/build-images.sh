@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Builds both images by the very lines of README.md, without a Docker engine: buildah does it, on bases of this machine's own
-# Debian and .NET, and nothing is pulled.
+# Builds both images with the exact commands in README.md, using buildah instead of Docker. The base images come from
+# this machine's Debian and .NET, so nothing is pulled.
 #
 #   tests/tools/build-images.sh STORAGE [FOLDER]      leaves  localhost/kvoperator/kv-{node,operator}  in STORAGE
 #
-# STORAGE is a folder of buildah's for this alone; its layers serve the next build. Into FOLDER goes what the image of the
-# node has, to be run without it.
+# STORAGE is a dedicated buildah folder; the next build reuses its layers. The node image's files are extracted into
+# FOLDER, so that the node can run without a container.
 set -euo pipefail
 storage=${1:?usage: build-images.sh STORAGE [FOLDER]}
 folder=${2:-}
@@ -13,7 +13,7 @@ cd "$(dirname "$0")/../.."
 mkdir -p "$storage"
 bash tests/tools/make-base-images.sh "$storage"
 
-# The SDK is lent and not copied, and so are the packages that have been restored: nothing is fetched.
+# The SDK and the restored packages are mounted, not copied, so nothing is downloaded.
 sdk=$(dirname "$(readlink -f "$(command -v dotnet)")")
 packages=$HOME/.nuget
 mkdir -p "$packages"
@@ -21,7 +21,7 @@ mkdir -p "$packages"
 buildah() { command buildah --root "$storage/root" --runroot "$storage/run" "$@"; }
 
 docker() { # build -f FILE -t TAG .
-    local runtime=localhost/kv-base # the node brings all that it needs, and must run where there is no .NET
+    local runtime=localhost/kv-base # the node is self-contained and must run without .NET
     case "$*" in *Dockerfile.operator*) runtime=localhost/kv-runtime ;; esac
     shift
     buildah build --layers --isolation chroot --pull-never --format docker --build-arg SDK_IMAGE=localhost/kv-base \

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Makes base images for the test that builds ours, without pulling any: Debian with what links the node by debootstrap, and the .NET
-# runtime of this machine on top, less what the small images of .NET lack.
+# Makes base images for the image build test without pulling any. One is Debian (from debootstrap) with the tools that
+# link the node. The other adds this machine's .NET runtime and omits the files that the small .NET images lack.
 #
 #   tests/tools/make-base-images.sh STORAGE      leaves  localhost/kv-base  and  localhost/kv-runtime  in STORAGE
 #
-# STORAGE is a folder of buildah's for this alone. What debootstrap made is kept in ${KV_CACHE:-<repository>/.cache}.
+# STORAGE is a dedicated buildah folder. The debootstrap output is cached in ${KV_CACHE:-<repository>/.cache}.
 set -euo pipefail
 
 storage=${1:?usage: make-base-images.sh STORAGE}
@@ -13,7 +13,7 @@ cache=${KV_CACHE:-$root/.cache}
 suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
 tarball=$cache/debian-$suite-linker.tar
 
-# The Debian that this machine itself is kept from.
+# Use the same Debian mirror as this machine.
 mirror() {
     {
         sed -nE 's/^URIs:[[:space:]]*([^[:space:]]+).*/\1/p' /etc/apt/sources.list.d/*.sources 2>/dev/null
@@ -43,7 +43,7 @@ fi
 dotnet=$(dirname "$(readlink -f "$(command -v dotnet)")")
 made=$(buildah from scratch)
 buildah add -q "$made" "$tarball" / > /dev/null
-# The SDK, which a build is lent, is found where it will be, and does without ICU.
+# Point to the path where a build mounts the SDK, and run the SDK without ICU.
 buildah config --env PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/share/dotnet \
     --env DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 "$made"
 buildah commit -q "$made" localhost/kv-base > /dev/null
@@ -54,7 +54,7 @@ for part in dotnet host shared; do
         buildah copy -q "$made" "$dotnet/$part" /usr/share/dotnet/ > /dev/null
     fi
 done
-# As in the small images of .NET that ours are built on, there are no time zones.
+# Omit time zones, as the small .NET images that ours are built on do.
 rm -r "$(buildah mount "$made")/usr/share/zoneinfo"
 buildah umount "$made" > /dev/null
 buildah commit -q "$made" localhost/kv-runtime > /dev/null

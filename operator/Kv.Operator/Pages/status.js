@@ -23,7 +23,7 @@
     return new Map([...parts.children].map(part => [part.dataset.part, part]));
   }
 
-  // Who has the keyboard and how far tables are scrolled: both are lost when an element is replaced, and when it only
+  // Keyboard focus and table scroll positions: both are lost when an element is replaced, and when it only
   // changes its place.
   function remember() {
     const focused = parts.contains(document.activeElement) ? document.activeElement.id : '';
