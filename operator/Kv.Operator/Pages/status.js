@@ -1,6 +1,6 @@
 'use strict';
-// What the page does when scripts may run: it is refreshed part by part as the operator tells of changes, and times are
-// shown as how long ago they are. Without it the page reloads itself.
+// If scripts are enabled, parts of the page are refreshed as the operator reports changes, and times are shown as
+// relative ages. Otherwise the page reloads itself.
 (() => {
   const parts = document.getElementById('parts');
   const live = document.getElementById('live');
@@ -23,8 +23,8 @@
     return new Map([...parts.children].map(part => [part.dataset.part, part]));
   }
 
-  // Keyboard focus and table scroll positions: both are lost when an element is replaced, and when it only
-  // changes its place.
+  // Keyboard focus and table scroll positions are lost when an element is replaced, and even when it is only
+  // moved.
   function remember() {
     const focused = parts.contains(document.activeElement) ? document.activeElement.id : '';
     const scrolled = [...parts.querySelectorAll('.scroll')].map(each => [each.id, each.scrollLeft]);
