@@ -60,7 +60,7 @@ spec:
     - --health-address=$(POD_IP):8081
     - --metrics-address=$(POD_IP):8080
     - --image-repository=kv-node
-    - --member-address=$$(POD_IP) # of the member's own: all pods share one network
+    - --member-address=$$(POD_IP) # the member's own address, because all pods share one network
     - --log-format=text
     env:
     - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }

@@ -1,4 +1,4 @@
-# Every option said.
+# Every option is set.
 apiVersion: kvoperator.io/v1
 kind: KvCluster
 metadata: { name: big, namespace: stores, uid: 11111111-2222-3333-4444-555555555555 }
