@@ -51,7 +51,7 @@ public sealed class OperatorUpgradeScenarios(ScenarioSite site, ITestOutputHelpe
             Assert.True(await PeerPort.AnswersAsync(cluster.Serving()[0]));
         ScenarioLoad[] loads = await Task.WhenAll(_clusters.Select(each => ScenarioLoad.StartAsync(each, seed)));
 
-        Task upgrades = Task.WhenAll(_clusters.Zip(loads, MustKeepServingAsync));
+        var upgrades = Task.WhenAll(_clusters.Zip(loads, MustKeepServingAsync));
         site.Operator.Start();
         await upgrades;
 
