@@ -30,7 +30,10 @@ public sealed partial class InstallTests : IAsyncLifetime
 
     /// <summary>What the operator does without, where it is not allowed.</summary>
     private static readonly string[] OfTheWholeCluster =
-        ["get /nodes", "get storage.k8s.io/storageclasses", "list storage.k8s.io/storageclasses"];
+    [
+        "get /nodes", "get storage.k8s.io/storageclasses", "list storage.k8s.io/storageclasses",
+        "get apiextensions.k8s.io/customresourcedefinitions",
+    ];
 
     // Pods of the sandbox share one network, so each listens on an address of its own.
     private static readonly string[] InSandbox =
