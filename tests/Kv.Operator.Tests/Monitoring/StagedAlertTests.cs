@@ -200,7 +200,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
     private async Task TakeRightsAsync()
     {
         await site.Kubectl.RunAsync("delete", "clusterrolebinding", "site-rel-kv-operator");
-        await site.Kubectl.RunAsync("delete", "kvc", "--all", "--wait=false");
+        await site.Kubectl.RunAsync("scale", "kvc", "--all", "--replicas=4");
     }
 
     private Task EndOperatorAsync() =>
