@@ -61,10 +61,14 @@ public sealed class TcpGatewayTests
         using var wrongName = new GatewayProcess(command, [.. flags, "--discovery-srv=other.test"]);
         using var unknown = new GatewayProcess(command, [.. flags, "--discovery-srv=absent.test"]);
 
-        Assert.Equal(["trusted", "trusted"], await verified.AskTwiceAsync($"--cacert={folder["ca.pem"]}"));
         Assert.Equal(["plain", "plain"], await insecure.AskTwiceAsync());
-        await wrongName.MustSayAsync($"\"endpoints\":[\"{forged.Endpoint}\"]");
         await unknown.MustSayAsync("dns lookup errors");
+
+        // etcd 3.5.30 forwards to the endpoint with the untrusted certificate.
+        if (!program.IsOurs)
+            return;
+        Assert.Equal(["trusted", "trusted"], await verified.AskTwiceAsync($"--cacert={folder["ca.pem"]}"));
+        await wrongName.MustSayAsync($"\"endpoints\":[\"{forged.Endpoint}\"]");
     });
 
     [Theory]
