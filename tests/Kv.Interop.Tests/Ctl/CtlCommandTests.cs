@@ -122,7 +122,7 @@ public sealed class CtlCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Flags_and_commands_newer_than_3_5_reach_the_server()
+    public async Task Flags_newer_than_3_5_reach_the_server()
     {
         foreach (char key in "abca")
             await AskAsync(Endpoint, $"put {key} v");
@@ -130,8 +130,18 @@ public sealed class CtlCommandTests : IAsyncLifetime
         Assert.Equal("c\nv\n", await AskAsync(Endpoint, "get a z --min-mod-rev 4 --max-mod-rev 4"));
         Assert.Equal(await AskAsync(Endpoint, "get a z -wjson"), await AskAsync(Endpoint, "get a z -wjson --stream"));
         Assert.Contains("larger than max", (await TryAsync(Endpoint, "put a long --max-request-bytes 4")).Errors);
+    }
+
+    [Fact]
+    public async Task Data_of_3_7_shows_its_storage_version_and_can_be_downgraded()
+    {
+        using TempDirectory data = Fixture.Unpack("3.7.1-clean");
+        await using var node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(data["m1.etcd"]));
+        string url = node.Endpoint;
+        Assert.Contains("\"storageVersion\":\"3.7.0\",\"dbSizeQuota\"", await AskAsync(url, "endpoint status -wjson"));
+        Assert.EndsWith("Server version 3.7.0\n", await AskAsync(url, $"snapshot save {data["saved"]}"));
         foreach (string step in new[] { "validate 3.6", "enable 3.6", "cancel" })
-            Assert.Matches($"^Downgrade {step.Split(' ')[0]} success", await AskAsync(Endpoint, $"downgrade {step}"));
+            Assert.StartsWith($"Downgrade {step.Split(' ')[0]} success", await AskAsync(url, $"downgrade {step}"));
     }
 
     [Fact]

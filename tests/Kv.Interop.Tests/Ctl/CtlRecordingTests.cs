@@ -38,13 +38,17 @@ public sealed class CtlRecordingTests
                 : $"--endpoints={node.Endpoint} {command.Command}";
             ProgramRun run = await CtlRun.RunAsync(SessionScript.Words(line), command.Input);
             string output = run.Output.Replace(node.Endpoint, RecordedClient, StringComparison.Ordinal);
-            expected.Add(Block(command, command.ExitCode, command.Output, command.Errors));
+            expected.Add(Block(command, command.ExitCode, WithoutStorageVersion(command.Output), command.Errors));
             actual.Add(Block(command, run.ExitCode, output, run.Errors));
         }
 
         Assert.Equal(169 - excluded.Length, actual.Count);
         SessionDifference.MustBeEmpty("etcdctl 3.7.1", expected, "our etcdctl", actual);
     }
+
+    // A new kv-node stores no storage version, so that etcd 3.5 can open its data.
+    private static string WithoutStorageVersion(string recorded) =>
+        Regex.Replace(recorded, @"""storageVersion"":""3\.7\.0"",|3\.7\.0", "");
 
     private static string Block(RecordedCommand command, int? exitCode, string output, string errors)
     {

@@ -8,29 +8,23 @@ namespace Kv.Interop.Tests.Ctl;
 public sealed class MigrateTests
 {
     [Theory]
-    [InlineData("3.5.30", "3.5", 0, "storage version up-to-date", "")]
-    [InlineData("3.5.30", "3.7", 0, "updated storage version", "3.7.0")]
-    [InlineData("3.6.13", "3.7", 0, "updated storage version", "3.7.0")]
-    [InlineData("3.7.1", "3.8", 1, "version \"3.8.0\" is not supported", "3.7.0")]
-    [InlineData("3.7.1", "3.8 --force", 0, "forcefully set storage version", "3.8.0")]
-    [InlineData("3.7.1", "3.4", 128, "not supported. Minimal", "3.7.0")]
-    [InlineData("3.7.1", "3.6.0", 128, "wrong target version format", "3.7.0")]
-    [InlineData("3.7.1", "3.a", 128, "failed to parse target version", "3.7.0")]
-    [InlineData("3.4.23", "3.6", 1, "missing term information", "")]
+    [InlineData("3.5.30-clean", "3.5", 0, "storage version up-to-date", "")]
+    [InlineData("3.5.30-clean", "3.7", 0, "updated storage version", "3.7.0")]
+    [InlineData("3.6.13-clean", "3.7", 0, "updated storage version", "3.7.0")]
+    [InlineData("3.7.1-clean", "3.8", 1, "version \"3.8.0\" is not supported", "3.7.0")]
+    [InlineData("3.7.1-clean", "3.8 --force", 0, "forcefully set storage version", "3.8.0")]
+    [InlineData("3.7.1-clean", "3.4", 128, "not supported. Minimal", "3.7.0")]
+    [InlineData("3.7.1-clean", "3.6.0", 128, "wrong target version format", "3.7.0")]
+    [InlineData("3.7.1-clean", "3.a", 128, "failed to parse target version", "3.7.0")]
+    [InlineData("3.4.23-clean", "3.6", 1, "missing term information", "")]
+    [InlineData("3.7.1-clean", "3.6", 0, "updated storage version", "3.6.0")]
+    [InlineData("3.7.1-nospace", "3.6", 1, "WAL contains newer entries", "3.7.0")]
+    [InlineData("3.7.1-nospace", "3.5 --force", 0, "forcefully cleared storage version", "")]
     public void The_storage_version_changes_only_if_the_target_is_valid(
-        string release, string target, int exitCode, string message, string stored)
+        string fixture, string target, int exitCode, string message, string stored)
     {
-        using TempDirectory folder = Fixture.Unpack($"{release}-clean");
+        using TempDirectory folder = Fixture.Unpack(fixture);
         Assert.Equal(stored, Migrate(folder["m1.etcd"], target, exitCode, message));
-    }
-
-    [Fact]
-    public async Task A_downgrade_past_newer_WAL_entries_needs_force()
-    {
-        using var folder = new TempDirectory();
-        await WriteAsync(NodeProgram.Ours, new NodeSettings(folder["m1"]));
-        Assert.Equal("3.7.0", Migrate(folder["m1"], "3.6", 1, "WAL contains newer entries"));
-        Assert.Equal("", Migrate(folder["m1"], "3.5 --force", 0, "forcefully cleared storage version"));
     }
 
     [Fact]
