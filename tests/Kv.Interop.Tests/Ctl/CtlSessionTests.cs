@@ -11,8 +11,11 @@ public sealed class CtlSessionTests
     private static readonly string[] Formats = ["simple", "json", "fields", "protobuf", "table"];
 
     [Fact]
-    public Task The_session_has_the_same_output_in_every_format() =>
-        Task.WhenAll(Formats.Select(format => CompareAsync([.. Read("session").Select(step => In(format, step))])));
+    public async Task The_session_has_the_same_output_in_every_format()
+    {
+        Task[] runs = [.. Formats.Select(each => CompareAsync([.. Read("session").Select(step => In(each, step))]))];
+        await Assert.AllAsync(runs, run => run);
+    }
 
     [Fact]
     public Task Unusual_command_lines_prompts_and_alarms_have_the_same_output() => CompareAsync(Read("client"));

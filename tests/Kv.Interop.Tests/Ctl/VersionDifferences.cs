@@ -28,6 +28,8 @@ internal static class VersionDifferences
         ("3.7 prints the storage version", "snapshot save", @"^Server version .*\n", ""),
         ("3.7 names the argument", "snapshot save$", " <filename>", ""),
         ("3.7 says that a member is a learner", "member add", " as learner", ""),
+        ("3.5 misspells a name", "member list.*--hex", "clientURLS", "clientURLs"),
+        ("the time differs between any two runs", "endpoint health", @"\b[0-9.]+[mµ]?s\b", "T"),
         ("3.7 leaves this command to etcdutl", "snapshot status", Everything, ""),
         ("3.5 prints a usage error twice", "", @"(?s)^(Error: [^\n]*\n)(.*)^\1", "$1$2"),
         ("the help texts are our own", "", @"(?s)^(NAME:|Usage:|[A-Z][^:\n]*\n\nUsage:).*?(?=^--- errors|\z)", ""),
