@@ -51,13 +51,10 @@ internal static class TxnCommand
         Arguments flags;
         try
         {
-            flags = path.Commands.Count > 1
-                ? new Arguments(path.Command.Flags, path.Rest)
-                : throw Invalid($"unknown command \"{words[0]}\" for \"\"\nRun ' --help' for usage.");
+            flags = new Arguments(path.Command.Flags, path.Rest);
         }
-        catch (CommandException failure)
+        catch (CommandException)
         {
-            terminal.WriteErrorLine($"Error: {failure.Message}");
             throw Invalid($"invalid txn request: {line}");
         }
 
@@ -65,7 +62,8 @@ internal static class TxnCommand
         {
             "get" => new RequestOp { RequestRange = KeyCommands.ParseGet(flags) },
             "put" => new RequestOp { RequestPut = KeyCommands.ParsePut(flags, readInput: () => []) },
-            _ => new RequestOp { RequestDeleteRange = await KeyCommands.ParseDeleteAsync(flags, terminal) },
+            "del" => new RequestOp { RequestDeleteRange = await KeyCommands.ParseDeleteAsync(flags, terminal) },
+            _ => throw Invalid($"invalid txn request: {line}"),
         };
     }
 

@@ -23,7 +23,7 @@ internal static class VersionDifferences
         ("3.7 has more fields", "endpoint",
             @",""(storageVersion|dbSizeQuota|hash_revision)"":[^,}]+|,""downgradeInfo"":\{\}", ""),
         ("3.7 omits a revision of 0", "fields", @"^""Revision"" : 0\n", ""),
-        ("3.7 warns before it deletes a range", "del", @"^Warning: Keys between .*\n", ""),
+        ("3.7 waits before it deletes a range", "del", @"^(Warning: Keys between|In etcd v3\.6,) .*\n", ""),
         ("3.7 prints the time taken", "defrag", @"\. took T", ""),
         ("3.7 prints the storage version", "snapshot save", @"^Server version .*\n", ""),
         ("3.7 names the argument", "snapshot save$", " <filename>", ""),
