@@ -8,7 +8,8 @@ namespace Kv.Operator.Api;
     "self.size == oldSelf.size || !self.size.matches('[0-9]$')",
     "spec.storage.size needs a unit, as in 10Gi")]
 [ValidationRule(
-    "!has(self.quota) || (has(oldSelf.quota) && self.quota == oldSelf.quota) || !self.quota.matches('[0-9]$')",
+    "!has(self.quota) || (has(oldSelf.quota) && self.quota == oldSelf.quota) || " +
+    "!self.quota.matches('^[0-9]{1,7}([.][0-9]+)?$')",
     "spec.storage.quota needs a unit, as in 2Gi")]
 [ValidationRule(
     "!has(self.quota) || quantity(self.quota).compareTo(quantity(self.size)) <= 0",

@@ -37,6 +37,6 @@ namespace Kv.Operator.Api;
     "spec.storage.size needs a unit, as in 10Gi")]
 [ValidationRule(
     "has(self.status) || !has(self.spec) || !has(self.spec.storage.quota) || " +
-    "!self.spec.storage.quota.matches('[0-9]$')",
+    "!self.spec.storage.quota.matches('^[0-9]{1,7}([.][0-9]+)?$')",
     "spec.storage.quota needs a unit, as in 2Gi")]
 public sealed class V1KvCluster : CustomKubernetesEntity<KvClusterSpec, KvClusterStatus>;

@@ -213,6 +213,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
     [Theory]
     [InlineData("{ }")]
     [InlineData("{ storage: { size: 0.5Gi, quota: 100Mi } }")]
+    [InlineData("{ storage: { size: 10Gi, quota: '8589934592' } }")]
     [InlineData("{ tls: { client: { extraNames: [db.example.org, '*.example.org', 10.0.0.1, 'fd00::1', DB] } } }")]
     [InlineData("{ storage: { storageClassName: fast.disks-1 }, compaction: { keepMinutes: 5 } }")]
     [InlineData("{ env: [{ name: OTEL_EXPORTER_OTLP_ENDPOINT, value: 'http://$(HOST_IP):4317' }, " +

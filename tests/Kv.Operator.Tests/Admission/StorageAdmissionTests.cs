@@ -11,7 +11,7 @@ public sealed class StorageAdmissionTests(ApiServerFixture fixture) : IClassFixt
     [Theory]
     [InlineData("size", "1")]
     [InlineData("size", "10737418240")]
-    [InlineData("quota", "536870912")]
+    [InlineData("quota", "2")]
     public async Task A_size_without_a_unit_is_refused_in_a_new_cluster_and_as_a_change(string field, string bytes)
     {
         string storage = $"{{ {field}: '{bytes}' }}";
