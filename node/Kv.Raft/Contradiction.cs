@@ -1,23 +1,23 @@
 namespace Kv.Raft;
 
-/// <summary>What another member says and what this node holds cannot both be true if every member kept its promises: a
-/// log was emptied, cut or restored from an old copy, or the other is no honest member. Which it is cannot be told
-/// from here, so nobody ends for it; and nothing is committed, cut off or acknowledged for it either.</summary>
-/// <param name="Member">Who said it.</param>
-/// <param name="Index">Of the entry it is about.</param>
-/// <param name="LastIndex">Where this node's log ends.</param>
+/// <summary>Reports a message that conflicts with the local log in a way that Raft rules out. Either a log was emptied,
+/// truncated or restored from an old copy, or the sender is faulty. This node cannot tell which side is wrong, so it
+/// keeps running, but it commits, truncates and acknowledges nothing because of the message.</summary>
+/// <param name="Member">The sender of the message.</param>
+/// <param name="Index">The index of the conflicting entry.</param>
+/// <param name="LastIndex">The last index of the local log.</param>
 public readonly record struct Contradiction(
     ContradictionKind Kind, NodeId Member, ulong Index, ulong LastIndex);
 
 public enum ContradictionKind
 {
-    /// <summary>A follower says that it holds an entry beyond the end of this leader's log. It is sent nothing more,
-    /// and counts for no majority, as long as this node leads.</summary>
+    /// <summary>A follower acknowledged an entry beyond the end of this leader's log. For the rest of the term it gets
+    /// no entries and does not count towards a quorum.</summary>
     FollowerIsAhead,
 
-    /// <summary>The leader knows this node to hold an entry that it does not have.</summary>
+    /// <summary>The leader believes that this node has an entry that is missing from its log.</summary>
     EntryIsMissing,
 
-    /// <summary>The leader has another entry where one is committed here.</summary>
+    /// <summary>The leader's entry differs from one that this node has committed.</summary>
     CommittedDiffers,
 }

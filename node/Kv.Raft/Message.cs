@@ -1,7 +1,6 @@
 namespace Kv.Raft;
 
-/// <summary>The kinds of message; the numbers are raftpb's. Those that nodes never send to each other are left
-/// out.</summary>
+/// <summary>Raft message types. The values match raftpb; its node-local types are omitted.</summary>
 public enum MessageType
 {
     Propose = 2,
@@ -20,8 +19,7 @@ public enum MessageType
     PreVoteResponse = 18,
 }
 
-/// <summary>One message between nodes (raftpb.Message). Whoever holds one may read it from any thread: nothing here
-/// or in the node that made it changes it later.</summary>
+/// <summary>A message between nodes (raftpb.Message). It is immutable, so any thread may read it.</summary>
 public sealed class Message
 {
     private const ulong NumberMax = ulong.MaxValue / 2;
@@ -32,16 +30,17 @@ public sealed class Message
 
     public NodeId From { get; init; }
 
-    /// <summary>The sender's term; zero in <see cref="MessageType.Propose"/> and <see cref="MessageType.ReadIndex"/>,
-    /// which are for whoever leads; the term asked for in the messages of a pre-vote.</summary>
+    /// <summary>The sender's term. It is zero in <see cref="MessageType.Propose"/> and
+    /// <see cref="MessageType.ReadIndex"/>, which are valid for any leader. In pre-vote messages it is the proposed
+    /// term.</summary>
     public ulong Term { get; init; }
 
-    /// <summary>The term of the entry at <see cref="Index"/>; in a refused append, of the one at
-    /// <see cref="RejectHint"/>.</summary>
+    /// <summary>The term of the entry at <see cref="Index"/> or, in an append rejection, at <see cref="RejectHint"/>.
+    /// </summary>
     public ulong LogTerm { get; init; }
 
-    /// <summary>In an append the entry before <see cref="Entries"/>, in a vote the candidate's last entry, in a
-    /// response the last that is now known to match, or the one that was refused.</summary>
+    /// <summary>In an append: the index before <see cref="Entries"/>. In a vote request: the candidate's last index. In
+    /// an append response: the last matching index, or the rejected index.</summary>
     public ulong Index { get; init; }
 
     public ReadOnlyMemory<Entry> Entries { get; init; }
@@ -52,18 +51,19 @@ public sealed class Message
 
     public bool Reject { get; init; }
 
-    /// <summary>Where the log of a node that refused an append may still agree with the leader's.</summary>
+    /// <summary>In an append rejection: the last index at which the follower's log may match the leader's.</summary>
     public ulong RejectHint { get; init; }
 
-    /// <summary>Opaque bytes that a heartbeat's answer echoes; marks a vote asked for by a leader's transfer.</summary>
+    /// <summary>Opaque bytes that a heartbeat response echoes. In a vote request, they mark a leadership transfer.
+    /// </summary>
     public ReadOnlyMemory<byte> Context { get; init; }
 
-    /// <summary>The same message, which brings a snapshot, with another one.</summary>
+    /// <summary>Returns a copy of this snapshot message with a different snapshot.</summary>
     public Message With(Snapshot snapshot) =>
         new() { Type = Type, To = To, From = From, Term = Term, Snapshot = snapshot };
 
-    /// <summary>Whether its numbers are such as a cluster can reach; others could overflow where they are counted
-    /// on.</summary>
+    /// <summary>Whether the terms and indexes are in a plausible range. Larger values could overflow when incremented.
+    /// </summary>
     internal bool IsSane =>
         Math.Max(Term, LogTerm) <= NumberMax
         && Math.Max(Index, RejectHint) <= NumberMax

@@ -1,7 +1,7 @@
 namespace Kv.Raft;
 
-/// <summary>The messages since the last output, in two lists: those that promise something (a vote, an
-/// acknowledgement, also the request of a vote) wait for the disk, the others do not.</summary>
+/// <summary>Collects outgoing messages until the next output. Votes, vote requests and acknowledgements must wait for
+/// the WAL sync, so they are kept in a separate list.</summary>
 internal sealed class Outbox
 {
     private List<Message> _messages = [];
@@ -15,7 +15,7 @@ internal sealed class Outbox
 
     public void SendAfterPersist(Message message)
     {
-        // An acknowledgement covers those before it: a batch of appends is answered once.
+        // Acknowledgements are cumulative, so a batch of appends needs only one response.
         if (_afterPersist.Count > 0 && Covers(message, _afterPersist[^1]))
             _afterPersist[^1] = message;
         else

@@ -1,6 +1,6 @@
 namespace Kv.Raft;
 
-/// <summary>What a node is to its cluster.</summary>
+/// <summary>A node's role in Raft.</summary>
 public enum RaftRole
 {
     Follower,
@@ -9,63 +9,60 @@ public enum RaftRole
     Leader,
 }
 
-/// <summary>What may change without being written down: who leads, and what this node is.</summary>
+/// <summary>The state that is not persisted: the current leader and this node's role.</summary>
 public readonly record struct SoftState(NodeId Leader, RaftRole Role);
 
-/// <summary>The answer to <see cref="RaftNode.ReadIndex"/>: once entry <paramref name="Index"/> is applied here, the
-/// store holds all that was committed when the question was asked.</summary>
+/// <summary>The result of <see cref="RaftNode.ReadIndex"/>. Once entry <paramref name="Index"/> is applied locally, the
+/// store contains everything that was committed when the request was made.</summary>
 public readonly record struct ReadState(ulong Context, ulong Index);
 
-/// <summary>All that one turn of the state machine asks of the world. The parts carry the only ordering that
-/// matters:
+/// <summary>A batch of work for the owner of a Raft node, like Ready in etcd's raft. The ordering rules are:
 /// <list type="bullet">
-/// <item><see cref="Messages"/> may leave at once.</item>
-/// <item><see cref="MessagesAfterPersist"/> make promises and must wait until this output, and every one before it, is
-/// on disk; then also <see cref="RaftNode.OnPersisted"/> is called with <see cref="WriteNumber"/>.</item>
-/// <item><see cref="Committed"/> may be applied at once, after those of earlier outputs. It holds only entries that
-/// earlier outputs had persisted: were the store ahead of the log, a crash would leave a node that has applied what
-/// it cannot show to others.</item>
-/// <item><see cref="Snapshot"/> is to be stored before <see cref="Entries"/>, and to replace the store's content before
-/// the <see cref="Committed"/> of any later output; an output that has one has no entries to apply.</item>
+/// <item><see cref="Messages"/> may be sent immediately.</item>
+/// <item><see cref="MessagesAfterPersist"/> must wait until this output and all earlier ones are on disk.
+/// The owner then also calls <see cref="RaftNode.OnPersisted"/> with <see cref="WriteNumber"/>.</item>
+/// <item><see cref="Committed"/> may be applied immediately, after the entries of earlier outputs. It holds
+/// only persisted entries, so a crash never leaves the store ahead of the log.</item>
+/// <item><see cref="Snapshot"/> must be stored before <see cref="Entries"/>, and installed in the store
+/// before any later output is applied. An output with a snapshot has no entries to apply.</item>
 /// </list>
-/// Belongs to whoever passes it to <see cref="RaftNode.TakeOutput"/>, which empties and fills it and keeps no hold of
-/// it or its lists. So the lanes may read it at leisure, and it is filled again once all of them are done: a few of
-/// them in turn serve a node for its life, and no list is ever allocated for a batch.</summary>
+/// The caller owns this object: <see cref="RaftNode.TakeOutput"/> refills it and keeps no reference. Other
+/// threads can therefore read it, and it can be reused when they are done, so batches allocate no lists.</summary>
 public sealed class Output
 {
     private List<Message> _messages = [];
     private List<Message> _messagesAfterPersist = [];
 
-    /// <summary>Zero if nobody waits for this output to be on disk. Numbers ascend.</summary>
+    /// <summary>The sequence number of the write, or zero if nothing waits for this output to be persisted.</summary>
     public ulong WriteNumber { get; internal set; }
 
-    /// <summary>Whether what is to be written must be made durable, and not merely written in order.</summary>
+    /// <summary>Whether the write needs an fsync.</summary>
     public bool MustSync { get; internal set; }
 
-    /// <summary>To be written after <see cref="Entries"/>, if it has changed.</summary>
+    /// <summary>The hard state, if it has changed. Must be written after <see cref="Entries"/>.</summary>
     public HardState? HardState { get; internal set; }
 
     public Snapshot? Snapshot { get; internal set; }
 
-    /// <summary>To be appended to the log. The first may take the place of one written before: then that one and all
-    /// after it are void.</summary>
+    /// <summary>Entries to append to the log. If the first index was written before, they replace the log from that
+    /// index on.</summary>
     public List<Entry> Entries { get; } = [];
 
     public IReadOnlyList<Message> Messages => _messages;
 
     public IReadOnlyList<Message> MessagesAfterPersist => _messagesAfterPersist;
 
-    /// <summary>To be applied, in order.</summary>
+    /// <summary>Entries to apply, in order.</summary>
     public List<Entry> Committed { get; } = [];
 
     public List<ReadState> ReadStates { get; } = [];
 
-    /// <summary>Entries proposed here with a tag whose place in the log another leader has filled: this node will
-    /// never see them committed. (Elsewhere they may have been: a proposer may not conclude that they were
-    /// not.)</summary>
+    /// <summary>Tagged local proposals that another leader's entries have overwritten. Their tags will never be
+    /// returned as committed. The proposer must not assume that they failed: they may still have been committed through
+    /// another node.</summary>
     public List<Entry> Dropped { get; } = [];
 
-    /// <summary>For whoever runs the cluster to look into.</summary>
+    /// <summary>Conflicts with other members that an administrator should investigate.</summary>
     public List<Contradiction> Contradictions { get; } = [];
 
     public SoftState? SoftState { get; internal set; }
@@ -92,7 +89,7 @@ public sealed class Output
         _messagesAfterPersist.Clear();
     }
 
-    /// <summary>Trades lists with the node: its full ones for these empty ones.</summary>
+    /// <summary>Swaps this output's empty message lists for the node's filled ones.</summary>
     internal void SwapMessages(ref List<Message> messages, ref List<Message> messagesAfterPersist)
     {
         (_messages, messages) = (messages, _messages);

@@ -1,6 +1,6 @@
 namespace Kv.Raft;
 
-/// <summary>What became of a proposal at once. One that was taken in may still be lost with its leader.</summary>
+/// <summary>The immediate result of a proposal. An accepted proposal may still be lost in a leader change.</summary>
 public enum ProposeOutcome
 {
     /// <summary>Appended to this leader's log.</summary>
@@ -9,19 +9,19 @@ public enum ProposeOutcome
     /// <summary>Sent to the leader.</summary>
     Forwarded,
 
-    /// <summary>Nobody is known to lead.</summary>
+    /// <summary>There is no known leader.</summary>
     NoLeader,
 
-    /// <summary>The leader is handing over to another, who must not have to run after a growing log.</summary>
+    /// <summary>A leadership transfer is in progress. The log must not grow while the target catches up.</summary>
     Transferring,
 
-    /// <summary>Too much waits to be committed.</summary>
+    /// <summary>The uncommitted entries have reached their size limit.</summary>
     TooManyUncommitted,
 
-    /// <summary>An earlier change of the membership is not applied yet, or is joint and has to be left first.</summary>
+    /// <summary>An earlier membership change has not been applied yet, or the cluster must leave joint consensus first.
+    /// </summary>
     ConfChangePending,
 
-    /// <summary>The membership cannot be changed so: it would have no voter, or more than one voter changes
-    /// in a single step.</summary>
+    /// <summary>The change would leave no voters, or would change more than one voter in a single step.</summary>
     ConfChangeInvalid,
 }

@@ -1,12 +1,12 @@
 namespace Kv.Raft;
 
-/// <summary>One node's part in the Raft protocol, as etcd's nodes speak it: a pure state machine. Calls tell it what
-/// happened (a tick, a message, a proposal, a finished write), and <see cref="TakeOutput"/> then says what is to be
-/// done about all of it. It waits for nothing, reads no clock, and does not write: whoever owns it persists the
-/// output and reports that by <see cref="OnPersisted"/>. One thread at a time may call it.
+/// <summary>An etcd-compatible Raft node, implemented as a pure state machine. The owner feeds it events (ticks,
+/// messages, proposals, completed writes) and gets the resulting work from <see cref="TakeOutput"/>. The node never
+/// blocks, reads a clock or does I/O. It is not thread-safe.
 ///
-/// What was not reported as persisted counts nowhere: a vote or an acknowledgement leaves after it, the leader's own
-/// part of a quorum included, so the node on disk is at every moment one that kept all its promises.</summary>
+/// The owner persists each output and then calls <see cref="OnPersisted"/>. Votes and acknowledgements are sent only
+/// after that call, and only then does a leader count its own entries towards a quorum. A crash therefore never loses
+/// state that another node relies on.</summary>
 public sealed class RaftNode
 {
     private readonly RaftState _state;
@@ -14,7 +14,7 @@ public sealed class RaftNode
     private readonly Leader _leader;
     private readonly Forwarder _forwarder;
 
-    // The membership that the store contains.
+    // The membership that the store has applied.
     private ConfState _appliedConf;
 
     private HardState _givenHardState;
@@ -51,14 +51,14 @@ public sealed class RaftNode
 
     public ulong FirstIndex => _state.Log.FirstIndex;
 
-    /// <summary>What the entries take that are kept in memory.</summary>
+    /// <summary>The total size of the entries in memory.</summary>
     public long LogBytes => _state.Log.Bytes;
 
-    /// <summary>The last entry before the newest that together take so many bytes.</summary>
+    /// <summary>Returns the index just before the newest <c>bytes</c> bytes of the log.</summary>
     public ulong FindBehind(long bytes) => _state.Log.FindBehind(bytes);
 
-    /// <summary>The last entry that every member is known to have that this leader brings up to date by its log; null
-    /// if there is none such.</summary>
+    /// <summary>The lowest match index among the followers that replicate from this leader's log; null if there are
+    /// none.</summary>
     public ulong? SlowestMatch
     {
         get
@@ -74,7 +74,7 @@ public sealed class RaftNode
         }
     }
 
-    /// <summary>The membership as applied.</summary>
+    /// <summary>The current membership. A change takes effect when it is applied.</summary>
     public ConfState Conf => _state.Tracker.Conf;
 
     public RaftStatus Status => new(
@@ -87,16 +87,16 @@ public sealed class RaftNode
         _leader.TransferTo,
         Role == RaftRole.Leader ? [.. _state.Tracker.Members.Select(StatusOf)] : []);
 
-    /// <summary>Lets one unit of time pass: see <see cref="RaftOptions.ElectionTicks"/>.</summary>
+    /// <summary>Advances the logical clock by one tick; see <see cref="RaftOptions.ElectionTicks"/>.</summary>
     public void Tick() => _roles.Tick();
 
-    /// <summary>Takes one message in. Nothing here throws for a message that came from another node.</summary>
+    /// <summary>Processes a message from another node. Never throws, whatever the message contains.</summary>
     public void Step(Message message) => _roles.Step(message);
 
-    /// <summary>Stands for election now, if this node may; returns whether it does.</summary>
+    /// <summary>Starts an election now. Returns false if this node may not campaign.</summary>
     public bool Campaign() => _roles.Campaign();
 
-    /// <summary>Proposes an entry. <paramref name="data"/> is not copied and must stay as it is.</summary>
+    /// <summary>Proposes an entry. <paramref name="data"/> is not copied and must not be modified.</summary>
     public ProposeOutcome Propose(ReadOnlyMemory<byte> data, object? tag = null) =>
         Propose(EntryType.Normal, data, tag);
 
@@ -106,9 +106,9 @@ public sealed class RaftNode
     public ProposeOutcome ProposeConfChange(ConfChangeV2 change, object? tag = null) =>
         Propose(EntryType.ConfChangeV2, ConfChangeCodec.Encode(change), tag);
 
-    /// <summary>Makes the change in force that the entry at <paramref name="index"/> carries, as the owner applies that
-    /// entry and before it reports it applied; a change that the owner then refuses is passed with no node in it.
-    /// Returns the membership to be stored with the entry.</summary>
+    /// <summary>Applies the membership change at <paramref name="index"/>, and returns the membership to store with
+    /// that entry. The owner calls this before it reports the entry as applied. If the owner rejects the change, it
+    /// passes the change with its node ID cleared.</summary>
     public ConfState ApplyConfChange(ulong index, ConfChangeV2 change)
     {
         Invariant.Require(index > _state.AppliedConfIndex && index <= _state.Log.HandedOut);
@@ -117,15 +117,15 @@ public sealed class RaftNode
         _state.AppliedConfIndex = index;
         _appliedConf = next!;
 
-        // While a snapshot is on its way to the store, the membership in force is already the snapshot's.
+        // While a snapshot is being installed, the snapshot's membership is already in effect.
         if (!_state.Log.IsRestoring)
             Switch(_appliedConf);
         return _appliedConf;
     }
 
-    /// <summary>Asks for an index at which a read sees all that was committed before; the answer is in
-    /// <see cref="Output.ReadStates"/>. It can get lost: ask again after a while, or when the leader changes. False if
-    /// there is nobody to ask, or too much was asked.</summary>
+    /// <summary>Requests the index for a linearizable read. The result appears in <see cref="Output.ReadStates"/>.
+    /// Requests can be lost, so retry after a timeout or a leader change. Returns false if there is no leader, or if
+    /// too many requests are pending.</summary>
     public bool ReadIndex(ulong context)
     {
         if (Role == RaftRole.Leader)
@@ -137,7 +137,8 @@ public sealed class RaftNode
         return true;
     }
 
-    /// <summary>Hands leadership to another voter, if this or the leader can within an election timeout.</summary>
+    /// <summary>Starts a leadership transfer to another voter. The leader aborts it after one election timeout.
+    /// </summary>
     public void TransferLeader(NodeId to)
     {
         if (Role == RaftRole.Leader)
@@ -146,8 +147,8 @@ public sealed class RaftNode
             _forwarder.ForwardTransfer(to);
     }
 
-    /// <summary>Fills <paramref name="output"/> with all there is to do since the last one was taken; false if that is
-    /// nothing.</summary>
+    /// <summary>Fills <paramref name="output"/> with the work accumulated since the last call. Returns false if there
+    /// is none.</summary>
     public bool TakeOutput(Output output)
     {
         output.Clear();
@@ -167,7 +168,7 @@ public sealed class RaftNode
         return !output.IsEmpty;
     }
 
-    /// <summary>Says that the output of this <see cref="Output.WriteNumber"/> and all before it are on disk.</summary>
+    /// <summary>Reports that all outputs up to this <see cref="Output.WriteNumber"/> are on disk.</summary>
     public void OnPersisted(ulong writeNumber)
     {
         PendingWrite write = _state.Writes.Complete(writeNumber);
@@ -178,7 +179,7 @@ public sealed class RaftNode
             _roles.OnPersisted(write);
     }
 
-    /// <summary>Says that the store contains all entries up to this one.</summary>
+    /// <summary>Reports that the store has applied all entries up to this index.</summary>
     public void OnApplied(ulong index)
     {
         bool wasRestoring = _state.Log.IsRestoring;
@@ -189,21 +190,22 @@ public sealed class RaftNode
             _leader.LeaveJointIfDue();
     }
 
-    /// <summary>Forgets the log up to an applied entry. What a slow follower needs of it will have to be sent as a
-    /// snapshot.</summary>
+    /// <summary>Drops the in-memory log up to an applied index. A follower that still needs those entries gets a
+    /// snapshot instead.</summary>
     public void Compact(ulong index) => _state.Log.Compact(index);
 
-    /// <summary>Says that a message to this node was lost for sure.</summary>
+    /// <summary>Reports that a message to the given node was definitely lost.</summary>
     public void ReportUnreachable(NodeId id)
     {
         if (Role == RaftRole.Leader)
             _leader.OnUnreachable(id);
     }
 
-    /// <summary>Says that this node's machine answers, and that nothing listens there: its process has ended.</summary>
+    /// <summary>Reports that the given node refused a connection, which suggests that its process has exited.
+    /// </summary>
     public void ReportRefused(NodeId id) => _roles.OnRefused(id);
 
-    /// <summary>Says how the sending of a <see cref="MessageType.Snapshot"/> ended.</summary>
+    /// <summary>Reports the result of sending a <see cref="MessageType.Snapshot"/>.</summary>
     public void ReportSnapshot(NodeId id, bool isSuccess)
     {
         if (Role == RaftRole.Leader)
@@ -227,15 +229,15 @@ public sealed class RaftNode
         if (Role != RaftRole.Leader)
             return;
 
-        // A leader that is no voter any more would count majorities it is no part of (§6).
+        // A leader that is no longer a voter must step down, because it is not part of any quorum (§6).
         if (_state.Tracker.SelfIsVoter)
             _leader.OnConfChanged();
         else
             _roles.StepDown();
     }
 
-    /// <summary>Names what a follower is to be sent that lacks what is gone from the log. The owner sends the store's
-    /// content at that entry or a later one, and then says in the message which.</summary>
+    /// <summary>Describes the snapshot for a follower that needs compacted entries. The owner may send the store at a
+    /// later index, and must then update the message.</summary>
     private Snapshot CurrentSnapshot()
     {
         ulong index = _state.ConfIndex;

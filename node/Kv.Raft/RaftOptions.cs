@@ -1,56 +1,58 @@
 namespace Kv.Raft;
 
-/// <summary>What a node is told when it is made. Times are in ticks.</summary>
+/// <summary>The configuration of a Raft node. Times are in ticks.</summary>
 public sealed record RaftOptions
 {
     public required NodeId Id { get; init; }
 
-    /// <summary>Draws the election timeouts; injected so that a simulation can repeat them.</summary>
+    /// <summary>Randomizes election timeouts. It is injected so that simulations are reproducible.</summary>
     public required Random Random { get; init; }
 
-    /// <summary>Without word from a leader for this long, up to twice as long by chance, a follower
-    /// campaigns.</summary>
+    /// <summary>A follower campaigns after hearing nothing from a leader for a random time between this and twice this.
+    /// </summary>
     public int ElectionTicks { get; init; } = 10;
 
     public int HeartbeatTicks { get; init; } = 1;
 
-    /// <summary>Ask whether an election could be won before starting one, so that a node that was cut off does not
-    /// unseat a healthy leader when it returns (Raft thesis §9.6).</summary>
+    /// <summary>Whether a node checks that it could win before it starts an election. This keeps a partitioned node
+    /// from disrupting a healthy leader when it returns (Raft thesis §9.6).</summary>
     public bool PreVote { get; init; } = true;
 
-    /// <summary>A leader that hears from no majority for an election timeout steps down, and a follower that hears
-    /// from its leader gives no vote (Raft thesis §6.2, §6.4).</summary>
+    /// <summary>If set, a leader steps down after an election timeout without contact with a majority, and a follower
+    /// with a live leader ignores vote requests (Raft thesis §6.2, §6.4).</summary>
     public bool CheckQuorum { get; init; } = true;
 
-    /// <summary>Entries of one message, in bytes; a single larger one is sent all the same.</summary>
+    /// <summary>The maximum size of the entries in one message. A single larger entry is still sent.</summary>
     public long MessageBytesMax { get; init; } = 1024 * 1024;
 
-    /// <summary>Appends sent to one follower and not yet acknowledged.</summary>
+    /// <summary>The maximum number of unacknowledged appends per follower.</summary>
     public int InflightMessagesMax { get; init; } = 512;
 
-    /// <summary>The bytes of these; one more message may exceed it.</summary>
+    /// <summary>The maximum size of the unacknowledged appends per follower. It may be exceeded by one message.
+    /// </summary>
     public long InflightBytesMax { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Data of entries that a leader has taken and not yet committed; more are refused.</summary>
+    /// <summary>The maximum size of a leader's uncommitted entry data. Further proposals are rejected.</summary>
     public long UncommittedBytesMax { get; init; } = 1024L * 1024 * 1024;
 
-    /// <summary>Proposals of followers that wait for the end of a change of leaders; more are lost.</summary>
+    /// <summary>The maximum number of forwarded proposals that are buffered during a leader change. Further ones are
+    /// dropped.</summary>
     public int HeldProposalsMax { get; init; } = 20_000;
 
-    /// <summary>The bytes of these.</summary>
+    /// <summary>The maximum size of the forwarded proposals that are buffered during a leader change.</summary>
     public long HeldBytesMax { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Entries in one <see cref="Output.Committed"/>, in bytes, so that apply proceeds in steps; a single
-    /// larger one is handed out all the same.</summary>
+    /// <summary>The maximum size of one <see cref="Output.Committed"/> batch, so that a backlog is applied in steps. A
+    /// single larger entry is still handed out.</summary>
     public long CommittedBytesMax { get; init; } = 4 * 1024 * 1024;
 }
 
-/// <summary>What a node finds on its disk when it starts; nothing, in a member that is new.</summary>
+/// <summary>The state that a node loads from disk at startup. Empty for a new member.</summary>
 public sealed record RestoredState
 {
     public HardState HardState { get; init; }
 
-    /// <summary>Who was in the cluster at <see cref="Applied"/>.</summary>
+    /// <summary>The membership at <see cref="Applied"/>.</summary>
     public ConfState Conf { get; init; } = ConfState.Empty;
 
     /// <summary>The entry before the first of <see cref="Entries"/>.</summary>
@@ -58,7 +60,7 @@ public sealed record RestoredState
 
     public IReadOnlyList<Entry> Entries { get; init; } = [];
 
-    /// <summary>The last entry that the store contains; those after it are handed out again as they are known to be
+    /// <summary>The last index that the store has applied. Later entries are handed out again once they are known to be
     /// committed.</summary>
     public ulong Applied { get; init; }
 }

@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Raft;
 
-/// <summary>What this node finds on its own disk cannot be the log of a node that kept its promises: it was emptied,
-/// cut or altered. To go on could lose what was acknowledged, so the process must end; its owner reports the message
-/// and does not catch this to carry on. What others say never leads to this: see <see cref="Contradiction"/>.</summary>
+/// <summary>Thrown when this node's own data violates Raft's invariants because its log was emptied, truncated or
+/// altered. Continuing could lose acknowledged writes, so the owner must log the message and exit. Messages from other
+/// nodes never cause this exception; see <see cref="Contradiction"/>.</summary>
 public sealed class RaftSafetyException(string message) : Exception(message)
 {
     [DoesNotReturn]

@@ -1,7 +1,7 @@
 namespace Kv.Raft;
 
-/// <summary>A picture of a node, for metrics, the Status call and tests.</summary>
-/// <param name="Peers">What the leader knows of each member, itself included; empty elsewhere.</param>
+/// <summary>A point-in-time copy of a node's state, for metrics, the Status call and tests.</summary>
+/// <param name="Peers">On the leader, the progress of every member including itself; otherwise empty.</param>
 public sealed record RaftStatus(
     NodeId Id,
     HardState HardState,
@@ -12,11 +12,11 @@ public sealed record RaftStatus(
     NodeId TransferTo,
     IReadOnlyList<PeerStatus> Peers);
 
-/// <summary>What a leader knows of a member.</summary>
-/// <param name="Match">The last entry it is known to have durably.</param>
-/// <param name="Next">The next to be sent.</param>
-/// <param name="IsActive">Whether it was heard from since the quorum was last checked.</param>
-/// <param name="PendingSnapshot">In state Snapshot, the index of the one being sent.</param>
+/// <summary>A member's replication progress, as the leader sees it.</summary>
+/// <param name="Match">The last index known to be durable on the member.</param>
+/// <param name="Next">The next index to send.</param>
+/// <param name="IsActive">Whether the member has responded since the last quorum check.</param>
+/// <param name="PendingSnapshot">In Snapshot state, the index of the snapshot being sent.</param>
 public sealed record PeerStatus(
     NodeId Id,
     bool IsLearner,

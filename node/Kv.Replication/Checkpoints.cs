@@ -4,9 +4,9 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>Lets the log be shortened: after so many entries or bytes, the page file is made to contain all of them,
-/// then the log is told of it, and what lies below is given up. Between the steps the lanes go on; a crash anywhere
-/// between them leaves the log longer than it need be and nothing else.</summary>
+/// <summary>Takes periodic snapshots so that the WAL can be truncated. After enough entries or bytes, it commits the
+/// database file, records the snapshot in the WAL and purges older files. Other work continues between these steps. A
+/// crash between them only leaves the WAL longer than necessary.</summary>
 public sealed class Checkpoints(
     SnapshotFiles files,
     StoreParts store,
@@ -19,18 +19,18 @@ public sealed class Checkpoints(
     private long _bytes;
     private bool _isUnderWay;
 
-    /// <summary>Where the log's newest snapshot stands; to be told at the start, and when one was
-    /// installed.</summary>
+    /// <summary>Sets the index of the WAL's newest snapshot. Call this at startup and after installing a snapshot.
+    /// </summary>
     public void StartFrom(ulong index)
     {
         _last = index;
         _bytes = 0;
     }
 
-    /// <summary>On the apply lane, after each turn.</summary>
-    /// <param name="applied">The turn's last entry.</param>
-    /// <param name="bytes">What its entries take in memory.</param>
-    /// <param name="conf">The membership after it.</param>
+    /// <summary>Called on the apply thread after each batch.</summary>
+    /// <param name="applied">The batch's last entry.</param>
+    /// <param name="bytes">The size of the batch's entries in memory.</param>
+    /// <param name="conf">The membership after the batch.</param>
     public void OnApplied(EntryId applied, long bytes, ConfState conf)
     {
         _bytes += bytes;
@@ -64,13 +64,13 @@ public sealed class Checkpoints(
     }
 }
 
-/// <summary>How often, and how much is kept.</summary>
-/// <param name="EntriesMax">Entries applied between two snapshots of the log.</param>
-/// <param name="SegmentsMax">Segments of the log kept; 0 keeps all.</param>
-/// <param name="SnapFilesMax">Files of the membership kept; 0 keeps all.</param>
+/// <summary>How often snapshots are taken, and how many files are kept.</summary>
+/// <param name="EntriesMax">The number of applied entries that triggers a snapshot.</param>
+/// <param name="SegmentsMax">The number of WAL segments to keep; 0 keeps all.</param>
+/// <param name="SnapFilesMax">The number of .snap files to keep; 0 keeps all.</param>
 public sealed record CheckpointOptions(ulong EntriesMax, int SegmentsMax, int SnapFilesMax)
 {
-    /// <summary>Bytes of entries applied between two snapshots of the log. etcd counts entries alone, and keeps ten
-    /// thousand in memory of whatever size.</summary>
+    /// <summary>The size of applied entries that triggers a snapshot. etcd counts only entries, so it keeps 10,000 in
+    /// memory however large they are.</summary>
     public long BytesMax { get; init; } = 128 * 1024 * 1024;
 }

@@ -3,25 +3,25 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>Applies committed changes of the membership, to the store and to Raft, by <see cref="MembershipRules"/>.
-/// A change that no longer fits, because the membership changed after it was proposed, fits on no member: Raft is given
-/// an empty change in its place, and the proposer gets the error.</summary>
+/// <summary>Applies committed membership changes to the store and to Raft, following <see cref="MembershipRules"/>. If
+/// a change has become invalid since it was proposed, every member rejects it: Raft gets an empty change instead, and
+/// the proposer gets the error.</summary>
 internal sealed class ConfApplier(StoreParts store, ConfState conf, Inbox inbox)
 {
-    /// <summary>Who is in the cluster after the last entry that was applied.</summary>
+    /// <summary>The membership after the last applied entry.</summary>
     public ConfState Conf { get; private set; } = conf;
 
-    /// <summary>The store is that of a snapshot now, with these members.</summary>
+    /// <summary>Sets the membership after a snapshot has been installed.</summary>
     public void Restore(ConfState conf)
     {
         Conf = conf;
 
-        // etcd 3.4 does not store it, and 3.5 may have left an old one there.
+        // etcd 3.4 does not store the ConfState, and 3.5 may have stored a stale one.
         store.Backend.Put(StoreBucket.Meta, ConfStates.Key, ConfStates.ToJson(conf));
     }
 
-    /// <param name="isNew">False if the page file of a snapshot already contains the entry. The change is applied all
-    /// the same, because the membership was set to that of the snapshot's own, earlier index.</param>
+    /// <param name="isNew">False if a snapshot's database file already contains the entry. The change is applied
+    /// anyway, because the membership was reset to the snapshot's earlier index.</param>
     public void Apply(in Entry entry, bool isNew, ForwardedRequests forwarded)
     {
         if (!ConfChangeCodec.TryDecode(entry.Data, out ConfChange? change))

@@ -4,13 +4,11 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>The apply lane: applies the committed entries of a turn, answers the proposals among them, and keeps the
-/// index of the last entry in the very batch that holds its effects. Entries that the store holds already (it was
-/// further than the log's snapshot when the node started, or than the one that was installed) change nothing but the
-/// membership.
-/// <para>A snapshot from the leader is installed here too, in its turn. Nothing is applied meanwhile, while reads and
-/// the other lanes go on; proposals that it covers run out of time, as nobody can say what became of
-/// them.</para></summary>
+/// <summary>Applies committed entries on the apply thread and completes their proposals. The applied index is stored in
+/// the same transaction as the entries' effects. The store may already contain an entry if it was ahead of its
+/// snapshot; such an entry affects only the membership.
+/// <para>Snapshots from the leader are installed here too, in order with the entries. Reads and other threads continue
+/// meanwhile. Proposals that a snapshot covers time out, because their results are unknown.</para></summary>
 public sealed class EntryApplier(
     ILane lane,
     Inbox inbox,
@@ -34,12 +32,12 @@ public sealed class EntryApplier(
         else
             ApplyEntries(turn.Output.Committed);
 
-        // From here on the turn is the replica's again, and may be filled anew at once.
+        // This returns the batch to the replica, which may reuse it immediately.
         inbox.Post(ReplicaEvent.Applied(turn));
     });
 
-    /// <summary>What is sent is what a commit leaves, made now so that it has all that is applied; the apply lane does
-    /// not wait for it.</summary>
+    /// <summary>Forces a commit so that the snapshot contains all applied entries. The apply thread does not wait for
+    /// the commit.</summary>
     public void TakeSnapshot(Message wanted, Action<OutgoingSnapshot> ready) =>
         lane.Post(() => store.Backend.ForceCommit(() =>
         {
@@ -105,7 +103,7 @@ public sealed class EntryApplier(
         answered.Add(proposal);
     }
 
-    // Who waits for the entry; nobody if that one's time ran out.
+    // Returns the proposal that waits for the entry, or null if there is none or it has timed out.
     private Proposal? Claim(in Entry entry)
     {
         if (entry.Tag is Proposal own)

@@ -2,18 +2,18 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>Is told what the apply lane does, for metrics and log lines, on that lane; so it must be quick, and must
-/// not block.</summary>
+/// <summary>Observes the apply thread for metrics and logs. It runs on that thread, so it must be fast and must not
+/// block.</summary>
 public interface IApplyObserver
 {
-    /// <summary>A snapshot of the leader is being taken in, or is no longer.</summary>
+    /// <summary>Called when the installation of a snapshot from the leader starts or ends.</summary>
     void OnInstalling(bool isUnderWay);
 
-    /// <summary>A run of entries is about to be applied, one after the other.</summary>
+    /// <summary>Called before a batch of entries is applied.</summary>
     void OnStarting();
 
-    /// <summary>An entry of the kind that holds requests was applied, with what came of it.</summary>
-    /// <param name="reply">What is answered; null if nobody here waits for it.</param>
-    /// <returns>The moment at which that was so, as a timestamp of the observer's clock.</returns>
+    /// <summary>Called after a request entry has been applied.</summary>
+    /// <param name="reply">The response; null if no client of this member waits for it.</param>
+    /// <returns>The current time, as a timestamp of the observer's clock.</returns>
     long OnApplied(ReadOnlySpan<byte> entry, KvError error, Reply? reply);
 }

@@ -2,16 +2,16 @@ using Kv.Storage.Snap;
 
 namespace Kv.Replication;
 
-/// <summary>Is told how the log is shortened, for metrics and log lines; must not block.</summary>
+/// <summary>Observes snapshots and WAL purging, for metrics and logs. Must not block.</summary>
 public interface ICheckpointObserver : ISnapObserver
 {
-    /// <summary>So many entries were applied that the next snapshot is due. On the apply lane.</summary>
+    /// <summary>Called on the apply thread when a snapshot is triggered.</summary>
     void OnTriggered(ulong applied, ulong lastSnapshot);
 
-    /// <summary>The log knows of the snapshot. On the log lane, as all that follows.</summary>
+    /// <summary>Called on the WAL thread when the snapshot has been recorded in the WAL.</summary>
     void OnRecorded(ulong snapshot);
 
-    /// <summary>Files that are not needed any more were deleted from <paramref name="directory"/>; some, at
-    /// least.</summary>
+    /// <summary>Called on the WAL thread after one or more obsolete files were deleted from
+    /// <paramref name="directory"/>.</summary>
     void OnPurged(string directory, int files);
 }

@@ -2,12 +2,12 @@ using Kv.Storage.Log;
 
 namespace Kv.Replication;
 
-/// <summary>The write-ahead log as the replica sees it: a lane that makes turns durable, in order, and reports each
-/// by <see cref="ReplicaEvent.Persisted"/>. Turns that wait together share one sync.</summary>
+/// <summary>The replica's interface to the WAL. It persists batches in order and reports each with
+/// <see cref="ReplicaEvent.Persisted"/>. Batches that are queued together share one fsync.</summary>
 public interface ILog
 {
     void Persist(Turn turn);
 
-    /// <summary>Does something else with the log between two batches: records a snapshot, purges segments.</summary>
+    /// <summary>Runs a task on the WAL between two writes, such as recording a snapshot or purging segments.</summary>
     void Post(Action<LogWriter> task);
 }

@@ -2,30 +2,27 @@ using Kv.Raft;
 
 namespace Kv.Replication;
 
-/// <summary>The way to the other members. Sending never waits and never fails: what cannot be sent is dropped and
-/// counted, and Raft repeats it. That something was dropped for sure is told by
-/// <see cref="ReplicaEvent.Unreachable"/>.</summary>
+/// <summary>Sends messages to other members. Sending never blocks or throws: an undeliverable message is dropped and
+/// counted, and Raft retries. Known losses are reported with <see cref="ReplicaEvent.Unreachable"/>.</summary>
 public interface INetwork
 {
-    /// <summary>Sends a message of any kind but <see cref="MessageType.Snapshot"/>. The replica's lane.</summary>
+    /// <summary>Sends any message except <see cref="MessageType.Snapshot"/>. Called on the Raft thread.</summary>
     void Send(Message message);
 
-    /// <summary>Sends a snapshot, which takes its time and may fail: either is told by
-    /// <see cref="ReplicaEvent.SnapshotSent"/>, once for each. It belongs to the network from here on, which disposes
-    /// it. Any thread.</summary>
+    /// <summary>Sends a snapshot in the background and then disposes it. Reports success or failure exactly once with
+    /// <see cref="ReplicaEvent.SnapshotSent"/>. Thread-safe.</summary>
     void SendSnapshot(OutgoingSnapshot snapshot);
 
-    /// <summary>Whether there has been a connection to a member without a break for at least so long. Any
-    /// thread.</summary>
+    /// <summary>Whether the member has been connected continuously for at least the given time. Thread-safe.</summary>
     bool IsConnected(NodeId member, TimeSpan since);
 }
 
-/// <summary>The network of a member that is alone.</summary>
+/// <summary>The network of a member that has no peers.</summary>
 public sealed class NoNetwork : INetwork
 {
     public void Send(Message message)
     {
-        // Nobody is there.
+        // There are no peers to send to.
     }
 
     public void SendSnapshot(OutgoingSnapshot snapshot) => snapshot.Dispose();

@@ -2,22 +2,21 @@ using Kv.Raft;
 
 namespace Kv.Replication;
 
-/// <summary>The store as the replica sees it: a lane that applies the committed entries of turns, in order, answers
-/// the proposals among them, and reports each turn by <see cref="ReplicaEvent.Applied"/>.</summary>
+/// <summary>The replica's interface to the store. It applies batches of committed entries in order, completes their
+/// proposals and reports each batch with <see cref="ReplicaEvent.Applied"/>.</summary>
 public interface IStateMachine
 {
-    /// <summary>Requests that will come back as entries which do not lead to them.</summary>
+    /// <summary>The requests that were forwarded to the leader and wait for their entries to be applied.</summary>
     ForwardedRequests Forwarded { get; }
 
-    /// <summary>Applies a turn's entries; or, if it has a snapshot, replaces the store by it, once that is in the
-    /// log.</summary>
+    /// <summary>Applies a batch's entries or installs its snapshot. The snapshot must already be recorded in the WAL.
+    /// </summary>
     void Apply(Turn turn);
 
-    /// <summary>Makes ready the snapshot that Raft wants to be sent, beside all other work, and passes it to
-    /// <paramref name="ready"/> on any thread; or reports that it cannot be sent by
-    /// <see cref="ReplicaEvent.SnapshotSent"/>.</summary>
+    /// <summary>Prepares a snapshot for a follower in the background, and passes it to <paramref name="ready"/> on any
+    /// thread. Reports a failure with <see cref="ReplicaEvent.SnapshotSent"/>.</summary>
     void TakeSnapshot(Message wanted, Action<OutgoingSnapshot> ready);
 
-    /// <summary>Lets time pass; <paramref name="now"/> counts from any moment.</summary>
+    /// <summary>Runs time-based work. <paramref name="now"/> is measured from an arbitrary origin.</summary>
     void Tick(TimeSpan now);
 }

@@ -1,9 +1,11 @@
 namespace Kv.Replication;
 
-/// <summary>What waits for the replica. Any thread posts; one takes, everything at once, so the busier the node, the
-/// larger the batches. Requests of clients are refused when too many wait; what the lanes report is always taken,
-/// since there is never more of it than there are turns. Messages of peers have a bound of their own, so that no load
-/// of clients keeps them out, and are dropped beyond it: Raft repeats them.</summary>
+/// <summary>The replica's event queue. Any thread can post. The single consumer takes all events at once, so batches
+/// grow with load.
+///
+/// Client requests are rejected when the queue is full. Peer messages have a separate limit, so that clients cannot
+/// crowd them out; excess messages are dropped and Raft retries. Events from the WAL and apply threads are always
+/// accepted, because the batches in flight bound their number.</summary>
 public sealed class Inbox(int requestsMax) : IDisposable
 {
     private const int Initial = 256;
@@ -15,7 +17,7 @@ public sealed class Inbox(int requestsMax) : IDisposable
     private int _messages;
     private bool _isSleeping;
 
-    /// <summary>False, and nothing posted, if as many as may wait do so already.</summary>
+    /// <summary>Posts a client request. Returns false if the queue is full.</summary>
     public bool TryPost(in ReplicaEvent happened)
     {
         bool wake;
@@ -31,7 +33,7 @@ public sealed class Inbox(int requestsMax) : IDisposable
         return true;
     }
 
-    /// <summary>The same for what comes from peers, of which as many may wait again.</summary>
+    /// <summary>Posts a peer message. Returns false if too many peer messages are queued.</summary>
     public bool TryPostMessage(in ReplicaEvent happened)
     {
         bool wake;
@@ -48,7 +50,7 @@ public sealed class Inbox(int requestsMax) : IDisposable
         return true;
     }
 
-    /// <summary>For what must not be lost.</summary>
+    /// <summary>Posts an event that must not be dropped, ignoring the limits.</summary>
     public void Post(in ReplicaEvent happened)
     {
         bool wake;
@@ -58,8 +60,8 @@ public sealed class Inbox(int requestsMax) : IDisposable
             _wake.Set();
     }
 
-    /// <summary>Takes all there is, waiting for the first until the time is up; the answer may be empty. What is
-    /// returned is valid until the next call.</summary>
+    /// <summary>Takes all queued events, waiting up to the timeout if there are none. The result may be empty, and is
+    /// valid until the next call.</summary>
     public ReadOnlySpan<ReplicaEvent> Take(ref ReplicaEvent[] buffer, TimeSpan patience)
     {
         bool sleeps;
@@ -81,10 +83,10 @@ public sealed class Inbox(int requestsMax) : IDisposable
         }
     }
 
-    /// <summary>Nobody posts or takes any more.</summary>
+    /// <summary>Must be called only after all producers and the consumer have stopped.</summary>
     public void Dispose() => _wake.Dispose();
 
-    // The one that finds the taker asleep wakes it; those after it need not.
+    // Only the first producer that finds the consumer asleep needs to wake it.
     private bool Add(in ReplicaEvent happened)
     {
         if (_count == _filling.Length)

@@ -3,15 +3,13 @@ using Kv.Raft;
 
 namespace Kv.Replication;
 
-/// <summary>One member of the cluster, less its threads: whoever owns it calls <see cref="Handle"/> from one thread at
-/// a time, with as many events as have gathered. In production that is <see cref="ReplicaLoop"/>; in a test, the
-/// simulator. Work that blocks goes to a lane and comes back as an event, so a slow disk never delays a
-/// heartbeat.
-/// <para>etcd's followers hold back their answers to entries that change the membership until these are applied, lest
-/// one stands for election, or counts votes, by a membership that is over. That is not needed here: to Raft an entry is
-/// applied when the apply lane has said so, not when it was handed out, and a node that knows of a committed change
-/// it has not applied does not stand (<see cref="RaftNode.Campaign"/>); nor does a leader propose a second
-/// change before it has applied the first.</para></summary>
+/// <summary>Connects one member's Raft node to its WAL, store and network. It has no threads: its owner
+/// (<see cref="ReplicaLoop"/> or the simulator) calls <see cref="Handle"/> from one thread at a time. Blocking work
+/// runs on other threads and reports back through events, so a slow disk never delays a heartbeat.
+/// <para>etcd's followers delay their responses until membership changes are applied, so that they do not campaign with
+/// an outdated membership. That is unnecessary here. An entry counts as applied only when the apply thread reports it,
+/// a node with an unapplied committed change does not campaign (<see cref="RaftNode.Campaign"/>), and a leader applies
+/// each change before proposing the next.</para></summary>
 public sealed class Replica
 {
     private readonly RaftNode _raft;
@@ -47,19 +45,19 @@ public sealed class Replica
         _sends = new SnapshotSends((long)(options.SnapshotKept / options.TickInterval));
     }
 
-    /// <summary>What others may see of this member; replaced whole, so it can be read from any thread.</summary>
+    /// <summary>The part of this member's state that any thread may read.</summary>
     public ReplicaView View { get; } = new();
 
-    /// <summary>Called once, on the replica's lane, when this member has applied its own removal from the cluster. It
-    /// goes on until its owner stops it, in etcd a second later, as others may yet have to learn of it.</summary>
+    /// <summary>Called once on the Raft thread when this member has applied its own removal. The member runs until its
+    /// owner stops it (a second later in etcd), because other members may still need to learn of the removal.
+    /// </summary>
     public Action? Removed { get; init; }
 
-    /// <summary>Called on the replica's lane when another member said what cannot be true beside what this one
-    /// holds.</summary>
+    /// <summary>Called on the Raft thread when another member's message conflicts with the local log.</summary>
     public Action<Contradiction>? Contradicted { get; init; }
 
-    /// <summary>Called on the replica's lane with the last entry that it no longer keeps in memory. A member that lacks
-    /// it is sent the store.</summary>
+    /// <summary>Called on the Raft thread with the last index dropped from memory. A member that lacks that entry needs
+    /// a snapshot.</summary>
     public Action<ulong>? Compacted { get; init; }
 
     public void Handle(ReadOnlySpan<ReplicaEvent> events)
@@ -67,7 +65,7 @@ public sealed class Replica
         foreach (ref readonly ReplicaEvent happened in events)
             Dispatch(happened);
 
-        // Once for all of them: entries proposed together are written, sent and applied together.
+        // Take the output once for all events, so that entries are written, sent and applied in batches.
         CampaignIfAlone();
         while (Carry())
             CampaignIfAlone();
@@ -151,7 +149,7 @@ public sealed class Replica
 
     private void OnReceived(Message message)
     {
-        // One that came without its page file must not reach the log: there would be nothing to install.
+        // Ignore a snapshot message that came without its database file, because there would be nothing to install.
         if (message.Type != MessageType.Snapshot)
             _raft.Step(message);
     }
@@ -161,7 +159,8 @@ public sealed class Replica
         foreach (Message promise in turn.Output.MessagesAfterPersist)
             _network.Send(promise);
 
-        // Only now, as a page file must never be ahead of its log; and before Raft hands out what comes after it.
+        // Install the snapshot after it is in the WAL, so that the database is never ahead of the WAL, and before Raft
+        // hands out later entries.
         if (turn.Output.Snapshot is not null)
             _store.Apply(turn);
         _raft.OnPersisted(turn.Output.WriteNumber);
@@ -200,7 +199,7 @@ public sealed class Replica
             Compact();
     }
 
-    // Only Raft's: nobody who waits for an answer has waited any longer.
+    // Advances only Raft's clock. Request timeouts are not affected.
     private void SkipTicks(ulong count)
     {
         for (ulong tick = 0; tick < count && _leader == NodeId.None; tick++)
@@ -222,8 +221,8 @@ public sealed class Replica
         _raft.ReportSnapshot(to, isSuccess);
     }
 
-    // What is held back now is given up later: when the members that may need it have it, or with the next snapshot if
-    // this one was told of before the turn that led to it, so that Raft does not know yet that so much is applied.
+    // Entries that cannot be dropped yet are dropped later. Those kept for slow members go when the members catch up.
+    // Those that Raft does not yet know to be applied go with the next snapshot.
     private void Compact()
     {
         ulong index = Math.Min(_compactTo, _sends.OldestIndex ?? ulong.MaxValue);
@@ -235,14 +234,14 @@ public sealed class Replica
             Compacted?.Invoke(_raft.FirstIndex - 1);
     }
 
-    // Whom nobody else could vote for need not wait for an election timeout.
+    // A sole voter can campaign at once.
     private void CampaignIfAlone()
     {
         if (_leader == NodeId.None && _raft.Role == RaftRole.Follower && ReplicaView.IsLoneVoter(_raft))
             _raft.Campaign();
     }
 
-    // False if there was nothing to do.
+    // Takes one output from Raft and dispatches it. Returns false if there was none.
     private bool Carry()
     {
         Turn turn = _idleTurns.TryPop(out Turn? idle) ? idle : new Turn();
@@ -270,7 +269,7 @@ public sealed class Replica
             _pending.OnTermCommitted();
         }
 
-        // A commit index alone need not be durable: it waits for the next entries instead of costing a trip of its own.
+        // A new commit index need not be durable, so it is written with the next entries instead of on its own.
         _unwrittenState = output.HardState ?? _unwrittenState;
         bool writes = output.WriteNumber != 0;
         bool applies = output.Committed.Count > 0;
@@ -281,7 +280,7 @@ public sealed class Replica
             _unwrittenState = null;
         }
 
-        // Both lanes are counted in before either is told: the first might report back at once.
+        // Set the reference count before passing the batch to either thread, because the first may finish immediately.
         turn.Holders = (writes ? 1 : 0) + (applies || installs ? 1 : 0);
         if (writes)
             _log.Persist(turn);
@@ -299,7 +298,7 @@ public sealed class Replica
         else if (_sends.TryBegin(message.To, message.Snapshot!.Id.Index))
             _store.TakeSnapshot(message, _network.SendSnapshot);
         else
-            _raft.ReportSnapshot(message.To, isSuccess: false); // it will be wanted again
+            _raft.ReportSnapshot(message.To, isSuccess: false); // Raft will retry
     }
 
     private void OnSoftState(SoftState soft)

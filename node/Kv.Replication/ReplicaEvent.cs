@@ -2,8 +2,8 @@ using Kv.Raft;
 
 namespace Kv.Replication;
 
-/// <summary>What a <see cref="Replica"/> is told. A struct with a tag, so that an inbox of thousands is one
-/// array.</summary>
+/// <summary>An input event of a <see cref="Replica"/>. It is a tagged struct, so the inbox is a single array.
+/// </summary>
 public readonly record struct ReplicaEvent
 {
     private ReplicaEvent(EventKind kind, object? subject, ulong number)
@@ -22,10 +22,10 @@ public readonly record struct ReplicaEvent
     /// <summary>A heartbeat interval has passed.</summary>
     public static ReplicaEvent Tick { get; } = new(EventKind.Tick, null, 0);
 
-    /// <summary>So many heartbeat intervals are to be taken for passed by whoever waits for a leader.</summary>
+    /// <summary>Advances the election timer by this many ticks while there is no leader.</summary>
     public static ReplicaEvent SkipTicks(int count) => new(EventKind.SkipTicks, null, (ulong)count);
 
-    /// <summary>Stand for election without waiting for the timeout.</summary>
+    /// <summary>Starts an election without waiting for the timeout.</summary>
     public static ReplicaEvent Campaign { get; } = new(EventKind.Campaign, null, 0);
 
     /// <summary>Only wakes the thread that waits for events.</summary>
@@ -35,23 +35,22 @@ public readonly record struct ReplicaEvent
 
     public static ReplicaEvent ProposeChange(ConfProposal proposal) => new(EventKind.ProposeChange, proposal, 0);
 
-    /// <summary>A message of another member. One of kind <see cref="MessageType.Snapshot"/> is passed over: see
-    /// <see cref="ReceivedSnapshot"/>.</summary>
+    /// <summary>A message from another member. A <see cref="MessageType.Snapshot"/> is ignored; use
+    /// <see cref="ReceivedSnapshot"/> for it.</summary>
     public static ReplicaEvent Received(Message message) => new(EventKind.Received, message, 0);
 
-    /// <summary>A snapshot of the leader, whose page file is on disk under its name, whole and synced
-    /// (<see cref="MemberFiles.ReceivedPageFile"/>), and was found sound
-    /// (<see cref="SnapshotFiles.TryAdmit"/>).</summary>
+    /// <summary>A snapshot from the leader. Its database file must already be synced under its final name
+    /// (<see cref="MemberFiles.ReceivedPageFile"/>) and validated (<see cref="SnapshotFiles.TryAdmit"/>).</summary>
     public static ReplicaEvent ReceivedSnapshot(Message message) => new(EventKind.ReceivedSnapshot, message, 0);
 
-    /// <summary>The network is done with a snapshot: the member has it, or it did not get there.</summary>
+    /// <summary>A snapshot transfer has succeeded or failed.</summary>
     public static ReplicaEvent SnapshotSent(NodeId to, bool isSuccess) =>
         new(isSuccess ? EventKind.SnapshotSent : EventKind.SnapshotFailed, null, to.Value);
 
-    /// <summary>A message to this member was lost for sure.</summary>
+    /// <summary>A message to the given member was definitely lost.</summary>
     public static ReplicaEvent Unreachable(NodeId member) => new(EventKind.Unreachable, null, member.Value);
 
-    /// <summary>Nothing listens where this member lives, though its machine answers.</summary>
+    /// <summary>The given member's host refused a connection.</summary>
     public static ReplicaEvent Refused(NodeId member) => new(EventKind.Refused, null, member.Value);
 
     public static ReplicaEvent Ask(StatusQuery query) => new(EventKind.Ask, query, 0);
@@ -60,14 +59,14 @@ public readonly record struct ReplicaEvent
 
     public static ReplicaEvent Transfer(NodeId to) => new(EventKind.Transfer, null, to.Value);
 
-    /// <summary>The log lane is done with a turn.</summary>
+    /// <summary>The WAL thread has persisted a batch.</summary>
     public static ReplicaEvent Persisted(Turn turn) => new(EventKind.Persisted, turn, 0);
 
-    /// <summary>The apply lane is done with a turn.</summary>
+    /// <summary>The apply thread has applied a batch.</summary>
     public static ReplicaEvent Applied(Turn turn) => new(EventKind.Applied, turn, 0);
 
-    /// <summary>The apply lane came upon a change of the membership; it is told here before the turn that held it is
-    /// reported as applied.</summary>
+    /// <summary>The apply thread has applied a membership change. Posted before the change's batch is reported as
+    /// applied.</summary>
     public static ReplicaEvent ConfApplied(ulong index, ConfChangeV2 change) =>
         new(EventKind.ConfApplied, change, index);
 

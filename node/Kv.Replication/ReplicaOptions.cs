@@ -1,26 +1,26 @@
 namespace Kv.Replication;
 
-/// <summary>Times are in ticks, which are heartbeat intervals.</summary>
-/// <param name="TickInterval">How long a tick lasts.</param>
-/// <param name="RequestTicksMax">How long a request may wait for its outcome: 5 s and two election timeouts in
-/// etcd.</param>
-/// <param name="ReadRetryTicks">After which an unanswered round of reading is asked again: 500 ms in etcd.</param>
-/// <param name="CatchUpEntries">Entries kept in memory below a snapshot, so that a member that is a little behind need
-/// not be sent the whole store.</param>
+/// <summary>The options of a replica. One tick is one heartbeat interval.</summary>
+/// <param name="TickInterval">The duration of a tick.</param>
+/// <param name="RequestTicksMax">The request timeout. etcd uses 5 s plus two election timeouts.</param>
+/// <param name="ReadRetryTicks">The time after which an unanswered ReadIndex request is retried. etcd uses 500 ms.
+/// </param>
+/// <param name="CatchUpEntries">The number of entries before a snapshot that stay in memory, so that a slightly lagging
+/// member does not need a snapshot.</param>
 public sealed record ReplicaOptions(
     TimeSpan TickInterval, int RequestTicksMax, int ReadRetryTicks, ulong CatchUpEntries)
 {
     /// <summary>As in <see cref="Raft.RaftOptions.ElectionTicks"/>.</summary>
     public int ElectionTicks { get; init; } = 10;
 
-    /// <summary>How many bytes these entries may take: of large ones fewer are kept.</summary>
+    /// <summary>The maximum total size of the catch-up entries. If entries are large, fewer are kept.</summary>
     public long CatchUpBytesMax { get; init; } = 256 * 1024 * 1024;
 
-    /// <summary>How much of the log a leader keeps in memory at most for the slowest member that takes it. Ten thousand
-    /// entries, after which etcd gives them up, are a tenth of a second here: a member that is busy for so long would
-    /// have to be sent the whole store.</summary>
+    /// <summary>The maximum size of the log that a leader keeps in memory for its slowest follower. etcd's 10,000
+    /// entries last only 0.1 s at this node's throughput, so a follower that stalls that briefly would need a snapshot.
+    /// </summary>
     public long SlowMemberBytesMax { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>For how long after a snapshot was sent the log is kept from it on: 30 s in etcd.</summary>
+    /// <summary>How long the entries after a snapshot are kept once it has been sent. etcd uses 30 s.</summary>
     public TimeSpan SnapshotKept { get; init; } = TimeSpan.FromSeconds(30);
 }

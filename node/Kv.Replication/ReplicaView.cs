@@ -2,15 +2,15 @@ using Kv.Raft;
 
 namespace Kv.Replication;
 
-/// <summary>Who leads in a term, as far as a replica knows, and what it is itself.</summary>
-/// <param name="Leader">None while nobody is known to lead.</param>
+/// <summary>A replica's term, with the leader and its own role in that term.</summary>
+/// <param name="Leader">None if there is no known leader.</param>
 public sealed record TermView(ulong Term, NodeId Leader, RaftRole Role)
 {
     public bool IsLeader => Role == RaftRole.Leader;
 }
 
-/// <summary>What other threads may know of a replica. Each number is read whole, but two of them need not be of the
-/// same moment: who needs the leader of a term asks <see cref="Now"/> once.</summary>
+/// <summary>The replica state that other threads may read. Each property is atomic, but two properties may be from
+/// different moments. Use <see cref="Now"/> to get a matching term and leader.</summary>
 public sealed class ReplicaView
 {
     private volatile TermView _now = new(0, NodeId.None, RaftRole.Follower);
@@ -22,13 +22,13 @@ public sealed class ReplicaView
     private volatile bool _readsLocally;
     private volatile bool _isRemoved;
 
-    /// <summary>Term and leader of one moment. What etcd's Status says of them need not be, so two leaders of one term
-    /// can be seen there while it changes.</summary>
+    /// <summary>The term and leader, read atomically. etcd's Status reads them separately, so it can appear to show two
+    /// leaders for one term.</summary>
     public TermView Now => _now;
 
     public ulong Term => _now.Term;
 
-    /// <summary>None while nobody is known to lead.</summary>
+    /// <summary>None if there is no known leader.</summary>
     public NodeId Leader => _now.Leader;
 
     public ulong Committed => Volatile.Read(ref _committed);
@@ -39,19 +39,21 @@ public sealed class ReplicaView
 
     public long LeaderChanges => Volatile.Read(ref _leaderChanges);
 
-    /// <summary>The term in which this member leads, once it has applied the first entry of that, and so all that those
-    /// before it have left; 0 while it does not. A member that was paused or is cut off may be the last to learn that
-    /// this is over: see <see cref="LeadershipProof"/>.</summary>
+    /// <summary>The term in which this member leads, once it has applied that term's first entry and thus all earlier
+    /// ones; otherwise 0. It may be stale on a paused or partitioned member; see <see cref="LeadershipProof"/>.
+    /// </summary>
     public ulong SettledTerm => Volatile.Read(ref _settledTerm);
 
-    /// <summary>Whether a linearizable read needs no round of asking. True of a lone voter that leads, has applied
-    /// the first entry of its term, and what was committed when it became the only one: a voter that left may have
-    /// acknowledged that. Nobody else can commit anything then, and nothing is acknowledged before it is
-    /// applied here, so the store already holds all that any client was told. It ends when the change that adds
-    /// a second voter is applied, which is before that voter can be part of any majority without this one.</summary>
+    /// <summary>Whether linearizable reads can skip ReadIndex. This is true for a leader that is the only voter, once
+    /// it has applied its term's first entry and everything that was committed when it became the only voter (a former
+    /// voter may have acknowledged those entries).
+    ///
+    /// No other member can then commit, and writes are acknowledged only after they are applied here, so the store has
+    /// every acknowledged write. It becomes false when the addition of a second voter is applied, before any quorum can
+    /// form without this member.</summary>
     public bool ReadsLocally => _readsLocally;
 
-    /// <summary>Whether this member was taken out of the cluster, for good: it is to stop.</summary>
+    /// <summary>Whether this member has been removed from the cluster and must stop.</summary>
     public bool IsRemoved => _isRemoved;
 
     internal static bool IsLoneVoter(RaftNode raft) =>

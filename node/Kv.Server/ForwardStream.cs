@@ -1,7 +1,7 @@
 namespace Kv.Server;
 
-/// <summary>A stream that is read from its beginning to its end: there is no going elsewhere in it, and it is not
-/// written, unless who derives from it knows how.</summary>
+/// <summary>Base class for forward-only streams. They cannot seek, and are read-only unless a subclass adds writing.
+/// </summary>
 internal abstract class ForwardStream : Stream
 {
     public override bool CanRead => true;

@@ -3,13 +3,14 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Server;
 
-/// <summary>What this program says of itself.</summary>
+/// <summary>The program's version and usage texts.</summary>
 public static class ProductText
 {
-    /// <summary>The version of etcd whose API, files and peer protocol this server speaks; also its own.</summary>
+    /// <summary>This server's version. It equals the etcd version whose API, file formats and peer protocol it
+    /// implements.</summary>
     public static string ServerVersion { get; } = typeof(ProductText).Assembly.GetName().Version!.ToString(3);
 
-    /// <summary>How to start it, for who started it under that name.</summary>
+    /// <summary>The usage text, with the name under which the program was invoked.</summary>
     public static string Usage(string program) => $"""
         Usage:
 
@@ -36,7 +37,7 @@ public static class ProductText
         typeof(ProductText).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
             .FirstOrDefault(each => each.Key == "SourceRevision")?.Value ?? "Not provided";
 
-    /// <summary>As Go names them.</summary>
+    /// <summary>The platform and architecture use Go's names (GOOS and GOARCH).</summary>
     public static string Platform =>
         OperatingSystem.IsLinux() ? "linux" : OperatingSystem.IsMacOS() ? "darwin" : "windows";
 

@@ -2,18 +2,18 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Server;
 
-/// <summary>Priorities of threads on Linux, where those of .NET mean nothing: there each thread has a niceness of its
-/// own, which it may raise without any rights.</summary>
+/// <summary>Lowers thread priority on Linux, where Thread.Priority has no effect. Each Linux thread has its own nice
+/// value, which it can raise without privileges.</summary>
 internal static partial class ThreadPriorities
 {
-    private const int Process = 0; // PRIO_PROCESS, which names a thread to Linux
+    private const int Process = 0; // PRIO_PROCESS; on Linux it applies to one thread
     private const int Self = 0;
 
-    // As that of a program that runs beside others: it gets what those leave over, or a tenth.
+    // The usual value for background work. The thread gets idle CPU time, or about a tenth under contention.
     private const int Niceness = 10;
 
-    /// <summary>Makes the thread that calls give way to others, and with it those that it starts from then on. Where
-    /// that is not allowed, it does not.</summary>
+    /// <summary>Lowers the priority of the calling thread and of any threads it starts later. Failure is ignored.
+    /// </summary>
     public static void GiveWay() => _ = SetPriority(Process, Self, Niceness);
 
     [LibraryImport("libc", EntryPoint = "setpriority")]

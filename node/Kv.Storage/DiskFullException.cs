@@ -1,5 +1,5 @@
 namespace Kv.Storage;
 
-/// <summary>There was no room for a write or a reservation. Apart from other failures because it has a remedy that
-/// needs no new disk: free some space, and start again.</summary>
+/// <summary>A write or preallocation failed for lack of disk space. It has its own type because the remedy is simple:
+/// free some space and restart.</summary>
 public sealed class DiskFullException(string message, int errorNumber) : IOException(message, errorNumber);

@@ -1,10 +1,8 @@
 namespace Kv.Storage;
 
-/// <summary>The file system as this node needs it: the real one (RealDisk), or the simulated one that
-/// loses what was not synced. Names are as durable as their directory: a created, renamed or deleted file is sure to
-/// be found so after a crash only once <see cref="SyncDirectory"/> has returned. Every failure is an
-/// <see cref="IOException"/>, and one from a write or a sync must end the process: a retried sync proves
-/// nothing.</summary>
+/// <summary>The file system: either RealDisk or a simulated disk that loses unsynced data. Creating, renaming or
+/// deleting a file is durable only after <see cref="SyncDirectory"/>. All failures are <see cref="IOException"/>s. A
+/// failed write or fsync must end the process, because a retried fsync does not guarantee durability.</summary>
 public interface IDisk
 {
     bool FileExists(string path);
@@ -18,7 +16,7 @@ public interface IDisk
     /// <summary>Opens a file; see <see cref="FileAccessMode"/> for what it creates.</summary>
     IFile Open(string path, FileAccessMode mode);
 
-    /// <summary>Creates the directory and its parents with mode 0700; fine if it is there.</summary>
+    /// <summary>Creates the directory and its parents with mode 0700, unless it exists.</summary>
     void CreateDirectory(string path);
 
     /// <summary>Moves a file or directory, replacing a file that has the new name.</summary>
@@ -26,10 +24,10 @@ public interface IDisk
 
     void DeleteFile(string path);
 
-    /// <summary>Deletes a large file that nobody has open, without holding up those who sync others.</summary>
+    /// <summary>Deletes a large file without stalling fsyncs of other files. The file must not be open.</summary>
     void DeleteLargeFile(string path) => DeleteFile(path);
 
-    /// <summary>Deletes a directory and all in it.</summary>
+    /// <summary>Deletes a directory recursively.</summary>
     void DeleteDirectory(string path);
 
     void SyncDirectory(string path);
@@ -38,18 +36,18 @@ public interface IDisk
 /// <summary>How a file is opened.</summary>
 public enum FileAccessMode
 {
-    /// <summary>Must exist; writes are refused.</summary>
+    /// <summary>Opens an existing file read-only.</summary>
     Read,
 
-    /// <summary>Must exist.</summary>
+    /// <summary>Opens an existing file for reading and writing.</summary>
     ReadWrite,
 
-    /// <summary>Is made (mode 0600), or emptied if it is there.</summary>
+    /// <summary>Creates the file with mode 0600, or truncates it if it exists.</summary>
     Create,
 }
 
-/// <summary>An open file. Offsets and lengths are in bytes. Not safe for concurrent writes; reads may run beside a
-/// write of other bytes.</summary>
+/// <summary>An open file. Offsets and lengths are in bytes. Writes must not be concurrent, but a read may run during a
+/// write to other bytes.</summary>
 public interface IFile : IDisposable
 {
     string Path { get; }
@@ -65,8 +63,8 @@ public interface IFile : IDisposable
     /// <summary>Truncates, or grows with zeros (sparse where the file system can).</summary>
     void SetLength(long length);
 
-    /// <summary>Reserves room on the disk up to <paramref name="length"/>, read as zeros, and grows the file to
-    /// it; fails with <see cref="IOException"/> when there is not enough.</summary>
+    /// <summary>Grows the file to <paramref name="length"/> and allocates disk space for it; new bytes read as zeros.
+    /// Throws <see cref="IOException"/> if the disk is full.</summary>
     void Preallocate(long length);
 
     /// <summary>Returns when the content and the length are durable (fdatasync).</summary>
@@ -76,9 +74,9 @@ public interface IFile : IDisposable
     /// holds it. Held until disposed.</summary>
     bool TryLock();
 
-    /// <summary>Maps the file for reading, with <paramref name="reservedBytes"/> of address space, which may be more
-    /// than the file has: what the file grows to later shows in the same view. Bytes beyond the file's end must not
-    /// be touched.</summary>
+    /// <summary>Maps the file read-only into <paramref name="reservedBytes"/> of address space. The mapping may be
+    /// longer than the file, so that it covers later growth. Bytes beyond the end of the file must not be accessed.
+    /// </summary>
     IFileView Map(long reservedBytes);
 }
 

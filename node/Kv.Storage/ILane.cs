@@ -1,8 +1,8 @@
 namespace Kv.Storage;
 
-/// <summary>One owner thread's queue of work, done in the order it was posted and one piece at a time, so that what
-/// only one lane touches needs no lock. Posting never waits and may be done from any thread. In production a lane is a
-/// thread; in a test it runs at once, or when the test says so.</summary>
+/// <summary>A serial work queue, such as the apply thread or the commit thread. It runs one item at a time, in order,
+/// so state that only this work touches needs no lock. Posting is thread-safe and never blocks. Production uses a
+/// dedicated thread; tests run the work inline or on demand.</summary>
 public interface ILane
 {
     void Post(Action work);

@@ -3,15 +3,15 @@ using System.Runtime.CompilerServices;
 
 namespace Kv;
 
-/// <summary>Thrown when the program is wrong, not its input. Nothing catches it: the process ends and restarts
-/// from disk, which turns what could be lost data into a lost second.</summary>
+/// <summary>Indicates a bug, not bad input. It is never handled: the process exits and recovers from disk, because a
+/// short outage is better than data loss.</summary>
 internal sealed class InvariantViolationException(string message) : Exception(message);
 
-/// <summary>Checks that stay on in production. Compiled into each project that needs them, because the lowest
-/// projects reference nothing.</summary>
+/// <summary>Assertions that stay enabled in production. The file is compiled into each project that needs it, because
+/// the lowest-level projects have no references.</summary>
 internal static class Invariant
 {
-    /// <summary>Whether checks that take a scan run too; tests and the simulator turn them on.</summary>
+    /// <summary>Whether expensive checks run too. Tests and the simulator enable them.</summary>
     public static readonly bool Thorough = AppContext.TryGetSwitch("Kv.ThoroughInvariants", out bool on) && on;
 
     public static void Require(
@@ -22,7 +22,7 @@ internal static class Invariant
             Fail(expression);
     }
 
-    // Apart from Require so that Require stays small enough to be inlined.
+    // A separate method, so that Require stays small enough to be inlined.
     [DoesNotReturn]
     private static void Fail(string expression) => throw new InvariantViolationException(expression);
 }

@@ -3,8 +3,8 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Storage;
 
-/// <summary>The calls of Linux that .NET has no name for, or only with other rights, other errors or another idea of
-/// locking. Numbers are those of x86-64 and arm64, which agree on all that is used here.</summary>
+/// <summary>Linux system calls that .NET lacks, or wraps with different permissions, errors or locking. The constants
+/// used here are the same on x86-64 and arm64.</summary>
 internal static partial class LinuxCalls
 {
     public const int OpenReadOnly = 0;
@@ -77,7 +77,7 @@ internal static partial class LinuxCalls
     [LibraryImport(LibC, EntryPoint = "munmap", SetLastError = true)]
     public static partial int Unmap(nint address, nuint length);
 
-    /// <summary>The last call's errno as an exception that says what was tried on which path.</summary>
+    /// <summary>Creates an exception from the last errno, naming the action and the path.</summary>
     public static IOException Failure(string action, string path) =>
         Failure(action, path, Marshal.GetLastPInvokeError());
 
@@ -87,7 +87,7 @@ internal static partial class LinuxCalls
         return error is NoSpace or NoQuota ? new DiskFullException(message, error) : new IOException(message, error);
     }
 
-    /// <summary><c>struct flock</c>; all zero but for the kind means the whole file.</summary>
+    /// <summary><c>struct flock</c>. If only the kind is set, the lock covers the whole file.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct RangeLock
     {

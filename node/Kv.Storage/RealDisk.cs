@@ -3,10 +3,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Storage;
 
-/// <summary>The file system of this machine (Linux). Every failure names the call, the path and the kernel's own
-/// words.</summary>
-/// <param name="skipsSyncs">Whether syncs return without waiting for the disk: a crash of the machine then loses what
-/// was acknowledged. For tests of others, on machines with slow disks.</param>
+/// <summary>The real Linux file system. Errors include the operation, the path and the kernel's message.</summary>
+/// <param name="skipsSyncs">Disables fsync, so a machine crash loses acknowledged writes. Intended for users' tests on
+/// slow disks.</param>
 public sealed class RealDisk(bool skipsSyncs = false) : IDisk
 {
     private const int FileMode = 0x180; // 0600
@@ -106,7 +105,8 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
             throw LinuxCalls.Failure("sync directory", path);
     }
 
-    // Not File.OpenHandle: that one takes locks of its own, gives mode 0666 and throws what is no IOException.
+    // File.OpenHandle is unsuitable: it takes its own locks, uses mode 0666 and throws exceptions other than
+    // IOException.
     private static SafeFileHandle OpenHandle(string path, int flags)
     {
         while (true)

@@ -3,8 +3,8 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Storage;
 
-/// <summary>A file of the real disk. A write or a sync that failed is final: the kernel may have dropped the pages, so
-/// a second try that succeeds proves nothing.</summary>
+/// <summary>A file on the real disk. A failed write or fsync must not be retried: the kernel may have dropped the dirty
+/// pages, so a later success is meaningless.</summary>
 internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritable, bool skipsSyncs = false) : IFile
 {
     private bool _isLocked;
@@ -55,7 +55,7 @@ internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritab
     {
         while (LinuxCalls.Allocate(handle, mode: 0, offset: 0, length) != 0)
         {
-            // Some network file systems cannot reserve; there the first write that finds no room will say so.
+            // Some network file systems cannot preallocate. There, a full disk shows up as a failed write.
             if (Marshal.GetLastPInvokeError() == LinuxCalls.NotSupported)
             {
                 SetLength(Math.Max(length, Length));
@@ -72,8 +72,8 @@ internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritab
             ThrowUnlessInterrupted("sync");
     }
 
-    /// <summary>Two locks in one, which on Linux do not see each other: bbolt and its tools take flock on the page
-    /// file, etcd takes locks of the open file description on log segments.</summary>
+    /// <summary>Takes two locks, which are independent on Linux. bbolt and its tools use flock on the database file;
+    /// etcd uses open file description (OFD) locks on WAL segments.</summary>
     public bool TryLock()
     {
         while (LinuxCalls.Lock(handle, LinuxCalls.LockExclusive | LinuxCalls.LockNonBlocking) != 0)
@@ -83,7 +83,7 @@ internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritab
             ThrowUnlessInterrupted("lock");
         }
 
-        // A lock of that second kind to keep others from writing needs a file open for writing.
+        // An OFD write lock requires a file that is open for writing.
         var whole = new LinuxCalls.RangeLock { Kind = LinuxCalls.WriteLock };
         while (isWritable && LinuxCalls.LockRange(handle, LinuxCalls.SetOpenFileLock, in whole) != 0)
         {
@@ -112,8 +112,8 @@ internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritab
         handle.Dispose();
     }
 
-    // Closing alone would leave the locks to a process that another thread is just starting: until that becomes another
-    // program it has copies of all descriptors.
+    // Unlock explicitly. If another thread is starting a process, the child holds copies of all descriptors until exec,
+    // so closing alone would not release the locks.
     private void Unlock()
     {
         _isLocked = false;

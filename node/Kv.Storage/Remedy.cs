@@ -1,6 +1,6 @@
 namespace Kv.Storage;
 
-/// <summary>What to do about files that cannot be trusted, in the words of every message that says so.</summary>
+/// <summary>The recovery advice that error messages give for corrupt files.</summary>
 public static class Remedy
 {
     public const string ReplaceMember =

@@ -2,20 +2,20 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Storage;
 
-/// <summary>Frees large files bit by bit. A file system frees all of a file in one go, and until that is done nobody
-/// can sync: on ext4 a GiB holds up the log of a member on the same disk for a quarter of a second.</summary>
+/// <summary>Deletes large files by truncating them in small steps. Freeing a whole file at once blocks fsyncs on the
+/// same file system: on ext4, deleting 1 GiB stalls the WAL for 250 ms.</summary>
 public sealed class Shredder
 {
     private const long StepBytes = 4 << 20;
 
-    // Time for others to sync.
+    // The pause between steps lets other fsyncs through.
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
 
     private readonly Lock _gate = new();
-    private readonly Queue<FileStream> _waiting = new(); // guarded by _gate, as is the next
+    private readonly Queue<FileStream> _waiting = new(); // this field and the next are guarded by _gate
     private bool _isRunning;
 
-    /// <summary>Deletes a file, if it is there, and returns when that is done.</summary>
+    /// <summary>Deletes a file synchronously, if it exists.</summary>
     public static void Delete(string path)
     {
         if (!File.Exists(path))
@@ -24,7 +24,8 @@ public sealed class Shredder
         Delete(file);
     }
 
-    /// <summary>Deletes a file that the caller has alone, and so nobody takes over before it is gone.</summary>
+    /// <summary>Deletes a file that the caller has opened exclusively, so no other process can take it over in the
+    /// meantime.</summary>
     public static void Delete(FileStream file)
     {
         ArgumentNullException.ThrowIfNull(file);
@@ -32,7 +33,7 @@ public sealed class Shredder
         File.Delete(file.Name);
     }
 
-    /// <summary>Takes out of a file what is after its first <paramref name="length"/> bytes.</summary>
+    /// <summary>Truncates a file to <paramref name="length"/> bytes in small steps.</summary>
     public static void Shorten(FileStream file, long length)
     {
         ArgumentNullException.ThrowIfNull(file);
@@ -46,9 +47,8 @@ public sealed class Shredder
         }
     }
 
-    /// <summary>Takes over a file that has lost its name and that nobody has mapped. It is freed after those before it,
-    /// on a thread that lasts as long as there is something to free; if the process ends before, by the
-    /// kernel.</summary>
+    /// <summary>Takes ownership of an unlinked, unmapped file and frees it in the background. The thread exits when its
+    /// queue is empty. If the process exits first, the kernel frees the file.</summary>
     internal void Free(FileStream nameless)
     {
         lock (_gate)
@@ -73,7 +73,7 @@ public sealed class Shredder
             }
             catch (IOException)
             {
-                // Closing it has freed the rest in one go.
+                // Closing the file has freed the rest of it.
             }
         }
     }

@@ -1,14 +1,15 @@
 namespace Kv.Store;
 
-/// <summary>What the key space needs of leases, called on the apply lane (and while the store is opened). A key hangs
-/// on one lease at most, and who keeps the leases remembers which.</summary>
+/// <summary>The lease operations that the MVCC store needs. Called on the apply thread and while the store opens. A key
+/// is attached to at most one lease, and the implementation tracks which.</summary>
 public interface ILeaseAttachments
 {
     bool Exists(long lease);
 
-    /// <summary>The key hangs on this lease from now on, and no more on the one it may have had.</summary>
+    /// <summary>Attaches the key to a lease, detaching it from any previous one.</summary>
     void Attach(long lease, ReadOnlySpan<byte> key);
 
-    /// <summary>The key was deleted, or put without a lease; most such keys never had one.</summary>
+    /// <summary>Called when a key is deleted or is put without a lease. Most such keys have no lease to detach from.
+    /// </summary>
     void Detach(ReadOnlySpan<byte> key);
 }

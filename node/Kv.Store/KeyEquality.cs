@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-/// <summary>Compares keys by their bytes, and lets a dictionary be asked with bytes that lie anywhere.</summary>
+/// <summary>Compares keys by content, and supports dictionary lookups by span.</summary>
 internal sealed class KeyEquality : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static readonly KeyEquality Instance = new();
@@ -11,7 +11,7 @@ internal sealed class KeyEquality : IEqualityComparer<byte[]>, IAlternateEqualit
 
     public bool Equals(ReadOnlySpan<byte> alternate, byte[] other) => alternate.SequenceEqual(other);
 
-    // Seeded anew in each process, so that no client can make keys that collide; nothing depends on the order.
+    // The hash is seeded randomly per process, so clients cannot craft collisions. Nothing depends on hash order.
     public int GetHashCode(ReadOnlySpan<byte> alternate)
     {
         var hash = default(HashCode);

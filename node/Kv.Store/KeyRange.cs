@@ -1,15 +1,14 @@
 namespace Kv.Store;
 
-/// <summary>The keys that a request is about, in etcd's notation: without an end the one key, with the end "\0" all
-/// keys from it on, else those from the key up to, not including, the end. An end that is not after the key makes it
-/// empty, which is no error.</summary>
+/// <summary>A key range in etcd's notation. An empty end means a single key, and "\0" means all keys from the start on.
+/// Any other end is exclusive; if it is not after the start, the range is valid but empty.</summary>
 public readonly ref struct KeyRange(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end)
 {
     public ReadOnlySpan<byte> Key { get; } = key;
 
     public ReadOnlySpan<byte> End { get; } = end;
 
-    /// <summary>Every key there is, the empty one included, which no request can name.</summary>
+    /// <summary>All keys, including the empty key, which requests cannot use.</summary>
     public static KeyRange All => new([], "\0"u8);
 
     public bool IsSingle => End.IsEmpty;

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>Why a request was refused. The gRPC code and the text that go with each stand in
-/// <see cref="KvErrorTable"/>.</summary>
+/// <summary>The reason why a request failed. <see cref="KvErrorTable"/> has the gRPC code and message for each.
+/// </summary>
 public enum KvError
 {
     None = 0,
@@ -82,7 +82,7 @@ public enum KvError
     RangeStreamFilters,
     Malformed,
 
-    /// <summary>Of a write too: it is done, only its answer is not given.</summary>
+    /// <summary>The response exceeds the size limit. If the request was a write, it has still been applied.</summary>
     AnswerTooLarge,
 
     /// <summary>The write timed out while it waited for a leader.</summary>

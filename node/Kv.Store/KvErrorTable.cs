@@ -25,8 +25,8 @@ public static class KvErrorTable
 
     public static string Text(KvError error) => Rows[(int)error].Text;
 
-    /// <summary>The error of this text, as another member may have told it; <see cref="KvError.Timeout"/> if there is
-    /// none.</summary>
+    /// <summary>Maps an error message from another member to its error. An unknown message maps to
+    /// <see cref="KvError.Timeout"/>.</summary>
     public static KvError Find(string text)
     {
         int index = Array.FindIndex(Rows, row => row.Text == text);
@@ -100,7 +100,7 @@ public static class KvErrorTable
         (KvError.LeaseTtlTooLarge, OutOfRange, "etcdserver: too large lease TTL"),
         (KvError.PermissionDenied, PermissionDenied, "etcdserver: permission denied"),
         (KvError.NoSpace, ResourceExhausted, "etcdserver: mvcc: database space exceeded"),
-        // etcd loses the code of this one on the way out, as it does with MemberNotEnoughStarted.
+        // etcd returns this error with code Unknown, as it does MemberNotEnoughStarted.
         (KvError.TooManyRequests, Unknown, "etcdserver: too many requests"),
         (KvError.Overloaded, ResourceExhausted, "etcdserver: too many requests"),
         (KvError.InvalidAuthToken, Unauthenticated, "etcdserver: invalid auth token"),

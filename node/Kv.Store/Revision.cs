@@ -2,13 +2,13 @@ using System.Buffers.Binary;
 
 namespace Kv.Store;
 
-/// <summary>Names one change: the request that made it, counted by <paramref name="Main"/>, and its place among the
-/// changes of that request. As a key of the page file it is
+/// <summary>Identifies one change: <paramref name="Main"/> is the store revision, and Sub is the change's position
+/// within it. In the database file it is encoded as
 /// <code>
 /// 0          8   9         17  18
-/// | main, BE | _ | sub, BE | t |      the t only for a deletion
+/// | main, BE | _ | sub, BE | t |      t marks a tombstone
 /// </code>
-/// so the order of the bytes is the order of the changes.</summary>
+/// so byte order equals revision order.</summary>
 public readonly record struct Revision(long Main, long Sub) : IComparable<Revision>
 {
     public const int EncodedBytes = 17;
@@ -19,7 +19,7 @@ public readonly record struct Revision(long Main, long Sub) : IComparable<Revisi
     private const int SeparatorOffset = 8;
     private const int SubOffset = 9;
 
-    /// <summary>Writes the 17 bytes, and the 18th for a deletion; returns how many.</summary>
+    /// <summary>Encodes the revision and returns its length: 17 bytes, or 18 for a tombstone.</summary>
     public int Encode(Span<byte> destination, bool isDelete)
     {
         BinaryPrimitives.WriteInt64BigEndian(destination, Main);

@@ -1,18 +1,18 @@
 namespace Kv.Telemetry;
 
-/// <summary>Counts what could not be exported, and tells of it seldom: a collector that is away must not fill the log.
-/// Safe from any thread.</summary>
-/// <param name="tell">Gets what is exported, and how much of it was lost since it was told last.</param>
+/// <summary>Counts telemetry that could not be exported. Reports are rate-limited, so that an unreachable collector
+/// does not flood the log. Thread-safe.</summary>
+/// <param name="tell">Receives the signal's name and the number lost since the last report.</param>
 public sealed class ExportLosses(string signal, TimeProvider clock, Action<string, long> tell)
 {
-    /// <summary>Between two lines about the same.</summary>
+    /// <summary>The minimum time between two reports for the same signal.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMinutes(5);
 
     private readonly Lock _gate = new();
     private long _untold;
     private long? _toldAt;
 
-    /// <summary>All that was lost so far.</summary>
+    /// <summary>The total number lost so far.</summary>
     public long Total { get; private set; }
 
     public void Add(long count)

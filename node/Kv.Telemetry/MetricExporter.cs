@@ -4,8 +4,8 @@ using OpenTelemetry.Metrics;
 
 namespace Kv.Telemetry;
 
-/// <summary>Exports metrics, and counts the times at which nobody took them. What they count goes on, so that the next
-/// export makes up for it.</summary>
+/// <summary>Exports metrics and counts failed exports. Metrics are cumulative, so the next export makes up for a failed
+/// one.</summary>
 internal sealed class MetricExporter(OtlpExporterOptions options, ExportLosses losses) : OtlpMetricExporter(options)
 {
     public override ExportResult Export(in Batch<Metric> metrics)

@@ -1,12 +1,12 @@
 namespace Kv.Telemetry;
 
-/// <summary>Lists of names and values as OpenTelemetry's variables have them: <c>name=value,name2=value2</c>, in which
-/// letters that would be taken for commas and the like are written as in URLs (<c>%2C</c>).</summary>
+/// <summary>Parses the <c>name=value,name2=value2</c> lists in OpenTelemetry's environment variables. Special
+/// characters are percent-encoded, such as <c>%2C</c> for a comma.</summary>
 internal static class OtelPairs
 {
     private const string NameSigns = "!#$%&'*+-.^_`|~"; // RFC 9110 §5.6.2
 
-    /// <summary>Faults name the place of a pair and not what is in it: it may be a secret.</summary>
+    /// <summary>Parses a list. Errors give a pair's position instead of its content, which may be secret.</summary>
     public static IReadOnlyList<KeyValuePair<string, string>> Read(
         string variable, string text, Action<string> fault)
     {
@@ -26,8 +26,8 @@ internal static class OtelPairs
         return pairs;
     }
 
-    /// <summary>Judges what is to become headers of requests. The exporter puts the letters of URLs in place before it
-    /// looks for commas, so that a value cannot have one.</summary>
+    /// <summary>Validates a list of HTTP headers. The exporter percent-decodes the list before splitting it, so a value
+    /// cannot contain a comma.</summary>
     public static void CheckHeaders(string variable, string text, Action<string> fault)
     {
         foreach ((int index, (string name, string value)) in Read(variable, text, fault).Index())

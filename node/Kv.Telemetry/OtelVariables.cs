@@ -2,9 +2,9 @@ using System.Globalization;
 
 namespace Kv.Telemetry;
 
-/// <summary>Reads the standard variables of OpenTelemetry. One that is empty counts as not there, as its specification
-/// says; but what makes no sense is a fault here, and not passed over: whoever set it shall learn of it at once, and
-/// not from figures that never come. Values are told only where they cannot be secrets.</summary>
+/// <summary>Reads OpenTelemetry's standard environment variables. An empty variable counts as unset, as the
+/// specification says. Invalid values are reported instead of ignored, so that a mistake shows at startup and not as
+/// missing data. Errors never quote values that could be secret.</summary>
 public sealed class OtelVariables(Func<string, string?> environment, ICollection<string> faults)
 {
     private const string ExporterPrefix = "OTEL_EXPORTER_OTLP_";
@@ -12,7 +12,7 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
     private static readonly TimeSpan MetricInterval = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan MetricTimeout = TimeSpan.FromSeconds(30);
 
-    /// <param name="flags">Null: none of the program's own flags asks for traces.</param>
+    /// <param name="flags">The tracing flags; null if no flag enables tracing.</param>
     public TelemetrySettings Read(TelemetryIdentity identity, TracingFlags? flags = null)
     {
         if (Switch("OTEL_SDK_DISABLED"))
@@ -30,7 +30,7 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
         };
     }
 
-    /// <summary>Whether a signal was asked for: by the name of the exporter, or by where to export to.</summary>
+    /// <summary>Whether a signal is enabled, either by naming an exporter or by setting an endpoint.</summary>
     private bool IsAsked(string signal)
     {
         string name = $"OTEL_{signal}_EXPORTER";
@@ -87,7 +87,7 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
         return new OtlpTarget(Endpoint(signal, transport), transport, headers, timeout);
     }
 
-    // The one of the signal if it is there, else that of all.
+    // Returns the name of the signal-specific variable if it is set, otherwise that of the general one.
     private string Nearest(string signal, string what)
     {
         string own = $"{ExporterPrefix}{signal}_{what}";
@@ -129,12 +129,13 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
         if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? url) || url.Scheme is not ("http" or "https")
             || url.Host.Length == 0)
         {
-            // Not told as it stands: it may hold a password.
+            // Do not quote the URL, because it may contain a password.
             Fault($"{name} must be an http or https URL, such as {standard}");
             return new Uri(standard);
         }
 
-        // What is for all signals is extended by the path of each; what is for one is taken as it stands.
+        // With HTTP, the general endpoint gets the signal's path appended. A signal-specific endpoint is used
+        // unchanged.
         if (transport == OtlpTransport.Grpc || !isForAll)
             return url;
         string path = url.AbsolutePath.TrimEnd('/');
@@ -150,7 +151,7 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
         switch (Text(Name))
         {
             case null:
-                // etcd's flag is 0 unless given, and then only traces that began elsewhere are exported.
+                // etcd's sampling rate flag defaults to 0, which exports only traces that the caller has sampled.
                 return new SamplingRule(flags is null ? 1 : 0, FollowsParent: true);
             case "always_on":
                 return new SamplingRule(1, FollowsParent: false);
@@ -235,7 +236,7 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
             Fault($"{name}: the file {path} does not exist");
     }
 
-    // Both signals may come upon the same one.
+    // Traces and metrics may both report the same error.
     private void Fault(string text)
     {
         if (!faults.Contains(text))

@@ -4,12 +4,12 @@ using OpenTelemetry.Exporter;
 
 namespace Kv.Telemetry;
 
-/// <summary>Exports spans, knows how many are on their way to it, and counts those that nobody took.</summary>
+/// <summary>Exports spans, and counts both queued spans and spans whose export failed.</summary>
 internal sealed class SpanExporter(OtlpExporterOptions options, ExportLosses losses) : OtlpTraceExporter(options)
 {
     private int _waiting;
 
-    /// <summary>Makes room for one; false if there is none.</summary>
+    /// <summary>Reserves a queue slot for one span. Returns false if the queue is full.</summary>
     public bool TryAdmit(int spansMax)
     {
         if (Interlocked.Increment(ref _waiting) <= spansMax)

@@ -3,8 +3,8 @@ using OpenTelemetry;
 
 namespace Kv.Telemetry;
 
-/// <summary>Where spans wait for their export, on a thread of its own. Who ends a span never waits: when the queue is
-/// full the span is dropped, and counted. The SDK's own queue drops too, but tells nobody.</summary>
+/// <summary>Queues spans for export on a background thread. Ending a span never blocks: if the queue is full, the span
+/// is dropped and counted. The SDK's own queue would drop it silently.</summary>
 internal sealed class SpanQueue(SpanExporter spans, SpanQueueLimits limits, ExportLosses losses)
     : BatchActivityExportProcessor(
         spans,

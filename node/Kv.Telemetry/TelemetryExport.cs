@@ -6,14 +6,14 @@ using OpenTelemetry.Trace;
 
 namespace Kv.Telemetry;
 
-/// <summary>The export of a process's traces and metrics while it runs. This and what it uses are all that touches the
-/// OpenTelemetry SDK: a process that exports nothing never gets here, and so never loads it.</summary>
+/// <summary>Exports the process's traces and metrics. Only this class and its helpers use the OpenTelemetry SDK, so the
+/// SDK is never loaded if export is off.</summary>
 public sealed class TelemetryExport : IDisposable
 {
-    // The runtime's own figures: collections, heap, threads, exceptions.
+    // The .NET runtime's metrics: GC, heap, threads and exceptions.
     private const string RuntimeMeter = "System.Runtime";
 
-    // What is left at the end may take so long to leave; a process that is told to end must.
+    // The time limit for the final export, which must not hold up shutdown.
     private static readonly TimeSpan FlushMax = TimeSpan.FromSeconds(2);
 
     private readonly TracerProvider? _traces;
@@ -21,9 +21,9 @@ public sealed class TelemetryExport : IDisposable
 
     private TelemetryExport(TracerProvider? traces, MeterProvider? metrics) => (_traces, _metrics) = (traces, metrics);
 
-    /// <param name="source">The activities that become spans.</param>
-    /// <param name="meter">The instruments, besides the runtime's.</param>
-    /// <param name="onLost">Told seldom: of which signal, and how much of it, nobody has taken.</param>
+    /// <param name="source">The name of the ActivitySource to export.</param>
+    /// <param name="meter">The name of the Meter to export, in addition to the runtime's.</param>
+    /// <param name="onLost">Receives rate-limited reports of failed exports: the signal and the number lost.</param>
     public static TelemetryExport Start(
         TelemetrySettings settings, string source, string meter, TimeProvider clock, Action<string, long> onLost)
     {
@@ -39,10 +39,10 @@ public sealed class TelemetryExport : IDisposable
         return new TelemetryExport(traces, metrics);
     }
 
-    /// <summary>Exports what is left, for 2 s at most.</summary>
+    /// <summary>Flushes pending telemetry, waiting at most 2 s.</summary>
     public void Dispose()
     {
-        // On threads that nobody needs to wait for: the SDK's own ways to end wait longer if a collector hangs.
+        // Use background threads that can be abandoned, because the SDK's shutdown waits too long for a hung collector.
         Thread[] ends = [.. new IDisposable?[] { _traces, _metrics }.OfType<IDisposable>().Select(End)];
         long deadline = Environment.TickCount64 + (long)FlushMax.TotalMilliseconds;
         foreach (Thread end in ends)

@@ -1,18 +1,16 @@
 namespace Kv.Telemetry;
 
-/// <summary>As whom a program exports, if its environment says nothing else.</summary>
+/// <summary>The default resource attributes of a process. Environment variables override them.</summary>
 /// <param name="Service">Becomes <c>service.name</c>.</param>
 /// <param name="Version">Becomes <c>service.version</c>.</param>
-/// <param name="Instance">Becomes <c>service.instance.id</c>; tells one process from the others of the
-/// service.</param>
+/// <param name="Instance">Becomes <c>service.instance.id</c>, which distinguishes the processes of a service.</param>
 public sealed record TelemetryIdentity(string Service, string Version, string Instance);
 
-/// <summary>Traces that were asked for by flags of the program. What is null was not given, so that a variable may say
-/// it.</summary>
-/// <param name="Address">"host:port" of a collector that takes OTLP by gRPC, in clear.</param>
-/// <param name="Ratio">Of traces that begin here, from 0 to 1.</param>
+/// <summary>Tracing settings from command-line flags. A null value falls back to the environment variables.</summary>
+/// <param name="Address">The host:port of a collector that accepts OTLP over plaintext gRPC.</param>
+/// <param name="Ratio">The fraction of root traces to sample, from 0 to 1.</param>
 public sealed record TracingFlags(string? Address, string? Service, string? Instance, double? Ratio)
 {
-    /// <summary>Where to, if neither flag nor variable says so.</summary>
+    /// <summary>The collector address if no flag or variable sets one.</summary>
     public const string DefaultAddress = "localhost:4317";
 }

@@ -3,9 +3,8 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Kubernetes;
 
-/// <summary>A part of an object as the API has it. Fields that this version of the client has no property for are kept
-/// and written back, so that reading an object, changing it and writing it loses nothing that a newer server, or the
-/// author of a custom resource, has put there.</summary>
+/// <summary>Base class of API models. Unknown JSON fields are preserved, so a read-modify-write does not drop fields
+/// added by a newer server or by the author of a custom resource.</summary>
 public abstract class ApiModel
 {
     [JsonExtensionData]

@@ -3,7 +3,7 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes;
 
-/// <summary>An object with metadata; what custom resources and the models of built-in ones derive from.</summary>
+/// <summary>Base class of objects with metadata, both custom and built-in resources.</summary>
 public abstract class CustomKubernetesEntity : KubernetesObject, IKubernetesObject<V1ObjectMeta>
 {
     [JsonPropertyOrder(-1)]

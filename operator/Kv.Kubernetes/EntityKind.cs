@@ -3,12 +3,12 @@ using System.Reflection;
 
 namespace Kv.Kubernetes;
 
-/// <summary>What the API calls a type of objects, read once from its <see cref="KubernetesEntityAttribute"/>.</summary>
+/// <summary>The API names of a resource type, cached from its <see cref="KubernetesEntityAttribute"/>.</summary>
 public sealed record EntityKind(string Group, string Version, string Kind, string Plural)
 {
     private static readonly ConcurrentDictionary<Type, EntityKind?> Known = new();
 
-    /// <summary>As it stands in an object: group and version, or the version alone in the core group.</summary>
+    /// <summary>"group/version", or only the version for the core group.</summary>
     public string ApiVersion { get; } = Group.Length == 0 ? Version : $"{Group}/{Version}";
 
     /// <exception cref="ArgumentException">The type has no <see cref="KubernetesEntityAttribute"/>.</exception>

@@ -2,31 +2,31 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes;
 
-/// <summary>The API of Kubernetes for every type that has a <see cref="KubernetesEntityAttribute"/>. What the server
-/// refuses is a <see cref="KubernetesException"/>; what does not reach it, or is not answered in time, a <see
-/// cref="HttpRequestException"/>, <see cref="IOException"/> or <see cref="TimeoutException"/>. Whether a write that
-/// was not answered has happened is not known: read again before repeating it.</summary>
+/// <summary>A Kubernetes API client for types with a <see cref="KubernetesEntityAttribute"/>. A rejected request throws
+/// <see cref="KubernetesException"/>. Network failures and timeouts throw <see cref="HttpRequestException"/>,
+/// <see cref="IOException"/> or <see cref="TimeoutException"/>. A write without a response may have been applied, so
+/// read the object before retrying.</summary>
 public interface IKubernetesClient : IDisposable
 {
     Uri BaseUri { get; }
 
-    /// <summary>The namespace that the configuration names.</summary>
+    /// <summary>The namespace from the client configuration.</summary>
     string GetCurrentNamespace();
 
-    /// <summary>Null if there is none.</summary>
+    /// <summary>Returns null if the object does not exist.</summary>
     Task<TEntity?> GetAsync<TEntity>(
         string name,
         string? @namespace = null,
         CancellationToken cancellationToken = default)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>;
 
-    /// <summary>One answer of a list: a page, if there is a limit.</summary>
+    /// <summary>Sends one list request. If a limit is set, the result is one page.</summary>
     Task<KubernetesList<TEntity>> ListPageAsync<TEntity>(
         ListOptions options,
         CancellationToken cancellationToken = default)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>;
 
-    /// <summary>The changes, as they come, until the server ends the watch.</summary>
+    /// <summary>Streams changes until the server ends the watch.</summary>
     IAsyncEnumerable<(WatchEventType Type, TEntity Entity)> WatchAsync<TEntity>(
         WatchOptions options,
         CancellationToken cancellationToken = default)
@@ -38,15 +38,15 @@ public interface IKubernetesClient : IDisposable
         CancellationToken cancellationToken = default)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>;
 
-    /// <summary>Replaces the whole object, or a subresource of it. With a resource version only if it is still
-    /// that.</summary>
+    /// <summary>Replaces the object or a subresource. If the entity has a resource version, it must still be current.
+    /// </summary>
     Task<TEntity> UpdateAsync<TEntity>(
         TEntity entity,
         WriteOptions options,
         CancellationToken cancellationToken = default)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>;
 
-    /// <summary>Changes an object; with an apply patch, creates it if it is not there.</summary>
+    /// <summary>Patches an object. An apply patch creates it if it is missing.</summary>
     Task<TEntity> PatchAsync<TEntity>(
         string name,
         string? @namespace,
@@ -55,8 +55,8 @@ public interface IKubernetesClient : IDisposable
         CancellationToken cancellationToken = default)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>;
 
-    /// <summary>Deletes an object, or begins to: finalizers may hold it.</summary>
-    /// <returns>False if there was none.</returns>
+    /// <summary>Deletes an object. Finalizers may delay its removal.</summary>
+    /// <returns>False if the object did not exist.</returns>
     Task<bool> DeleteAsync<TEntity>(
         string name,
         string? @namespace,
@@ -64,7 +64,7 @@ public interface IKubernetesClient : IDisposable
         CancellationToken cancellationToken = default)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>;
 
-    /// <summary>How many are wanted and how many there are, of any kind that can be scaled.</summary>
+    /// <summary>Reads the desired and actual replica counts from the scale subresource.</summary>
     Task<V1Scale> GetScaleAsync<TEntity>(
         string name,
         string? @namespace,
@@ -74,17 +74,17 @@ public interface IKubernetesClient : IDisposable
     Task<V1Scale> UpdateScaleAsync<TEntity>(V1Scale scale, CancellationToken cancellationToken = default)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>;
 
-    /// <summary>What a container wrote. The stream belongs to the caller.</summary>
+    /// <summary>Opens a container's log. The caller must dispose the stream.</summary>
     Task<Stream> ReadLogAsync(
         string pod,
         string @namespace,
         PodLogOptions options,
         CancellationToken cancellationToken = default);
 
-    /// <summary>Asks that a pod be moved away, which a PodDisruptionBudget may refuse with 429.</summary>
+    /// <summary>Evicts a pod. Fails with 429 if a PodDisruptionBudget forbids it.</summary>
     Task EvictAsync(V1Eviction eviction, CancellationToken cancellationToken = default);
 
-    /// <summary>Whether the server has this kind in this version: a CRD may not be installed.</summary>
+    /// <summary>Whether the server serves this kind and version; false if its CRD is not installed.</summary>
     Task<bool> IsServedAsync<TEntity>(CancellationToken cancellationToken = default)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>;
 }

@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes;
 
-/// <summary>Anything that the API of Kubernetes names by a version and a kind.</summary>
+/// <summary>An object with an API version and a kind.</summary>
 public interface IKubernetesObject
 {
     /// <summary>Group and version, "apps/v1", or the version alone for the core group, "v1".</summary>
@@ -9,5 +9,5 @@ public interface IKubernetesObject
     string Kind { get; set; }
 }
 
-/// <summary>An object that has metadata: one that can be named, listed and watched.</summary>
+/// <summary>An object with metadata, which can be named, listed and watched.</summary>
 public interface IKubernetesObject<TMetadata> : IKubernetesObject, IMetadata<TMetadata>;

@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes;
 
-/// <summary>An object that says what is wanted.</summary>
+/// <summary>An object with a spec (the desired state).</summary>
 public interface ISpec<TSpec>
 {
     TSpec Spec { get; set; }

@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes;
 
-/// <summary>An object that says what was found.</summary>
+/// <summary>An object with a status (the observed state).</summary>
 public interface IStatus<TStatus>
 {
     TStatus Status { get; set; }

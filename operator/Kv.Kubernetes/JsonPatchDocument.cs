@@ -4,8 +4,8 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes;
 
-/// <summary>Operations of RFC 6902, in order. A failing <see cref="Test"/> makes the server refuse them all, so that a
-/// change happens only to what it was thought out for.</summary>
+/// <summary>A JSON Patch (RFC 6902). If a <see cref="Test"/> fails, the server rejects the whole patch, so tests act as
+/// preconditions.</summary>
 public sealed class JsonPatchDocument
 {
     private readonly JsonArray _operations = [];
@@ -24,7 +24,7 @@ public sealed class JsonPatchDocument
 
     public V1Patch ToPatch() => new(_operations.DeepClone(), V1Patch.PatchType.JsonPatch);
 
-    /// <summary>A key as part of a path: <c>~</c> and <c>/</c> mean something there.</summary>
+    /// <summary>Escapes <c>~</c> and <c>/</c> in a key for use in a JSON Pointer.</summary>
     public static string Escape(string key) =>
         key.Replace("~", "~0", StringComparison.Ordinal).Replace("/", "~1", StringComparison.Ordinal);
 

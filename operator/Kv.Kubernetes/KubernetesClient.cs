@@ -15,8 +15,7 @@ public sealed class KubernetesClient : IKubernetesClient
     private const string PartialObject = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
     private const string PartialList = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 
-    /// <summary>When nobody has said how long a watch may be silent: servers end watches by themselves within the
-    /// hour.</summary>
+    /// <summary>The default idle timeout of a watch. API servers end watches within an hour.</summary>
     private static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(65);
 
     private readonly KubernetesClientConfiguration _config;
@@ -185,7 +184,7 @@ public sealed class KubernetesClient : IKubernetesClient
         };
         try
         {
-            // The answer is the object, if something still holds it, or a Status.
+            // The response is the object if its deletion is pending, or else a Status.
             await _transport.SendAsync<JsonObject>(request, cancellationToken);
             return true;
         }
@@ -244,7 +243,7 @@ public sealed class KubernetesClient : IKubernetesClient
         {
             Verb = "create",
             Body = KubernetesJson.SerializeToUtf8Bytes(eviction),
-            RetriesWhenBusy = false, // here 429 says that the budget forbids it
+            RetriesWhenBusy = false, // here 429 means the disruption budget forbids it
         };
         return _transport.SendAsync<JsonObject>(request, cancellationToken);
     }

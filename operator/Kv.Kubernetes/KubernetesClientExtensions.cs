@@ -4,16 +4,16 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes;
 
-/// <summary>The usual cases of what a client does.</summary>
+/// <summary>Convenience methods for common client operations.</summary>
 public static class KubernetesClientExtensions
 {
-    /// <summary>What client-go and kubectl ask for at once.</summary>
+    /// <summary>The page size of client-go and kubectl.</summary>
     private const int PageSize = 500;
 
     private const int ModifyTriesMax = 5;
     private static readonly TimeSpan ModifyPause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>All of them, however many pages that takes, and the resource version to watch from.</summary>
+    /// <summary>Reads all pages. The result includes the resource version to watch from.</summary>
     public static async Task<KubernetesList<TEntity>> ListAllAsync<TEntity>(
         this IKubernetesClient client,
         ListOptions options,
@@ -31,7 +31,7 @@ public static class KubernetesClientExtensions
             }
             catch (KubernetesException expired) when (expired.IsGone)
             {
-                // The server no longer has the state that the first pages show. One answer cannot expire half-way.
+                // The continue token has expired. Fall back to an unpaged list, which cannot expire halfway.
                 var whole = options with { Limit = null, Continue = null };
                 return await client.ListPageAsync<TEntity>(whole, cancellationToken);
             }
@@ -87,7 +87,7 @@ public static class KubernetesClientExtensions
         where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
         client.UpdateAsync(entity, WriteOptions.Default, cancellationToken);
 
-    /// <summary>Replaces what the object says was found, and nothing else.</summary>
+    /// <summary>Replaces only the object's status.</summary>
     public static Task<TEntity> UpdateStatusAsync<TEntity>(
         this IKubernetesClient client,
         TEntity entity,
@@ -95,7 +95,7 @@ public static class KubernetesClientExtensions
         where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
         client.UpdateAsync(entity, new WriteOptions { Subresource = "status" }, cancellationToken);
 
-    /// <summary>Creates the object, or replaces whatever is there by that name.</summary>
+    /// <summary>Creates the object, or replaces an existing one with the same name.</summary>
     public static async Task<TEntity> SaveAsync<TEntity>(
         this IKubernetesClient client,
         TEntity entity,
@@ -118,8 +118,8 @@ public static class KubernetesClientExtensions
         client.PatchAsync<TEntity>(
             entity.Name(), entity.Namespace(), patch, WriteOptions.Default, cancellationToken);
 
-    /// <summary>Server-side apply. The object holds all the fields that <paramref name="fieldManager"/> owns and no
-    /// other: one that is left out is removed. Others who own one of them lose it.</summary>
+    /// <summary>Server-side apply. The entity must contain exactly the fields that <paramref name="fieldManager"/>
+    /// owns; omitted fields are removed. Conflicting fields are taken over from other managers.</summary>
     public static Task<TEntity> ApplyAsync<TEntity>(
         this IKubernetesClient client,
         TEntity entity,
@@ -147,7 +147,7 @@ public static class KubernetesClientExtensions
         CancellationToken cancellationToken = default)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>
     {
-        // Whoever applies the object does not own its status, and the reverse.
+        // Spec and status are applied separately, so that each apply owns only its own part.
         var fields = KubernetesJson.SerializeToNode(entity).AsObject();
         fields.Remove(options.Subresource == "status" ? "spec" : "status");
         fields["metadata"]?.AsObject().Remove("managedFields"); // the server refuses them here
@@ -163,7 +163,8 @@ public static class KubernetesClientExtensions
         where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
         client.DeleteAsync<TEntity>(name, @namespace, new V1DeleteOptions(), cancellationToken);
 
-    /// <summary>Deletes this very object; never another that has taken its name since it was read.</summary>
+    /// <summary>Deletes the object only if its UID matches, so a newer object with the same name is not deleted.
+    /// </summary>
     public static Task<bool> DeleteAsync<TEntity>(
         this IKubernetesClient client,
         TEntity entity,
@@ -171,8 +172,8 @@ public static class KubernetesClientExtensions
         where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
         client.DeleteAsync(entity, propagationPolicy: null, cancellationToken);
 
-    /// <summary>The same, and says what becomes of what the object owns: <c>Background</c>, <c>Foreground</c> or
-    /// <c>Orphan</c>; null for what its kind does by default.</summary>
+    /// <summary>Deletes the object if its UID matches, with a propagation policy for its dependents: <c>Background</c>,
+    /// <c>Foreground</c>, <c>Orphan</c>, or null for the kind's default.</summary>
     public static Task<bool> DeleteAsync<TEntity>(
         this IKubernetesClient client,
         TEntity entity,
@@ -188,10 +189,10 @@ public static class KubernetesClientExtensions
         return client.DeleteAsync<TEntity>(entity.Name(), entity.Namespace(), options, cancellationToken);
     }
 
-    /// <summary>Reads an object, changes it and writes it, again if somebody else was quicker.</summary>
+    /// <summary>Reads, modifies and writes an object, retrying on conflict.</summary>
     /// <param name="change">Returns false if there is nothing to change.</param>
-    /// <returns>The object as it is now; null if there is none.</returns>
-    /// <exception cref="KubernetesException">Others were quicker five times, or the change was refused.</exception>
+    /// <returns>The current object; null if it does not exist.</returns>
+    /// <exception cref="KubernetesException">Five attempts conflicted, or the change was rejected.</exception>
     public static async Task<TEntity?> ModifyAsync<TEntity>(
         this IKubernetesClient client,
         string name,

@@ -1,7 +1,7 @@
 namespace Kv.Kubernetes;
 
-/// <summary>Where objects of a type live in the API: what the client makes paths of, and what a new object says of
-/// itself.</summary>
+/// <summary>Declares a type's API group, version and names. They determine request paths and a new object's apiVersion
+/// and kind.</summary>
 [AttributeUsage(AttributeTargets.Class, Inherited = false)]
 public sealed class KubernetesEntityAttribute : Attribute
 {
@@ -13,6 +13,6 @@ public sealed class KubernetesEntityAttribute : Attribute
 
     public required string Kind { get; set; }
 
-    /// <summary>The name in paths, "pods".</summary>
+    /// <summary>The resource name in paths, such as "pods".</summary>
     public required string PluralName { get; set; }
 }

@@ -3,8 +3,8 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes;
 
-/// <summary>The API server refused a request, or ended a watch with an error; <see cref="Status"/> is its own
-/// account.</summary>
+/// <summary>The API server rejected a request or ended a watch with an error. <see cref="Status"/> has the server's
+/// details.</summary>
 public sealed class KubernetesException(V1Status status, string request)
     : Exception($"{request}: {status.Message} ({status.Reason}, {status.Code})")
 {
@@ -16,28 +16,29 @@ public sealed class KubernetesException(V1Status status, string request)
     /// <summary>The HTTP status.</summary>
     public HttpStatusCode Code => (HttpStatusCode)(Status.Code ?? 0);
 
-    /// <summary>What the server found wrong with which field.</summary>
+    /// <summary>The errors for individual fields.</summary>
     public IReadOnlyList<V1StatusCause> Causes => [.. Status.Details?.Causes ?? []];
 
     public bool IsNotFound => Code == HttpStatusCode.NotFound;
 
     public bool IsAlreadyExists => Reason == StatusReason.AlreadyExists;
 
-    /// <summary>The object is not as the request supposed: read it again.</summary>
+    /// <summary>The object has changed since it was read; read it again.</summary>
     public bool IsConflict => Code == HttpStatusCode.Conflict && !IsAlreadyExists;
 
-    /// <summary>What was asked for is too long ago: list anew.</summary>
+    /// <summary>The requested resource version has expired; list again.</summary>
     public bool IsGone => Code == HttpStatusCode.Gone || Reason is StatusReason.Expired or StatusReason.Gone;
 
-    /// <summary>The object itself is wrong; the same will be refused again.</summary>
+    /// <summary>The object failed validation, so a retry will fail too.</summary>
     public bool IsInvalid => Code == HttpStatusCode.UnprocessableEntity;
 
     public bool IsForbidden => Code == HttpStatusCode.Forbidden;
 
-    /// <summary>Whether the server, or a webhook that it has to ask, is at fault, and not the request.</summary>
+    /// <summary>Whether the server or one of its webhooks is at fault, rather than the request.</summary>
     public bool IsServerFault => (int)Code >= 500;
 
-    /// <summary>Whether a ResourceQuota has no room for the object. Servers say so in words only.</summary>
+    /// <summary>Whether the object would exceed a ResourceQuota. The server reports this only in the message text.
+    /// </summary>
     public bool IsOverQuota =>
         IsForbidden && Status.Message?.Contains("exceeded quota", StringComparison.Ordinal) == true;
 }

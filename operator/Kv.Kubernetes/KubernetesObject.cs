@@ -2,8 +2,8 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Kubernetes;
 
-/// <summary>An object with a kind. A new one says the kind of its <see cref="KubernetesEntityAttribute"/>: items of a
-/// list come without it, and nobody should have to write it.</summary>
+/// <summary>An object whose apiVersion and kind default to those of its <see cref="KubernetesEntityAttribute"/>. List
+/// items arrive without them, and callers should not have to set them.</summary>
 public abstract class KubernetesObject : ApiModel, IKubernetesObject
 {
     protected KubernetesObject()

@@ -1,28 +1,28 @@
 namespace Kv.Kubernetes;
 
-/// <summary>What to list.</summary>
+/// <summary>Options of a list request.</summary>
 public sealed record ListOptions
 {
-    /// <summary>Null for all namespaces, and for kinds that are in none.</summary>
+    /// <summary>Null for all namespaces and for cluster-scoped kinds.</summary>
     public string? Namespace { get; init; }
 
     public string? LabelSelector { get; init; }
 
     public string? FieldSelector { get; init; }
 
-    /// <summary>How many at most in one answer; the rest is asked for with <see cref="Continue"/>.</summary>
+    /// <summary>The page size. Request further pages with <see cref="Continue"/>.</summary>
     public int? Limit { get; init; }
 
     public string? Continue { get; init; }
 
-    /// <summary>Null for the newest; "0" for any that the server has at hand.</summary>
+    /// <summary>Null for the latest state; "0" allows any cached state.</summary>
     public string? ResourceVersion { get; init; }
 
-    /// <summary>Whether the server is to leave out all but the metadata: who only wants to know that a Secret changed
-    /// need not hold its contents.</summary>
+    /// <summary>Whether to fetch only metadata, for example to detect changes to Secrets without holding their
+    /// contents.</summary>
     public bool MetadataOnly { get; init; }
 
-    /// <summary>Is told of objects that cannot be read, and that are left out; null if one such is to fail the whole
-    /// request, as it must where what is missing would be taken for gone.</summary>
+    /// <summary>Called for objects that are skipped because they cannot be deserialized. If null, such an object fails
+    /// the request. Leave it null wherever a missing object would be treated as deleted.</summary>
     public Action<UnreadableObject>? OnUnreadable { get; init; }
 }

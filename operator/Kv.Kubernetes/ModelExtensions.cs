@@ -2,18 +2,18 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes;
 
-/// <summary>What is asked of every object, without walking through its metadata each time.</summary>
+/// <summary>Shortcuts to an object's metadata.</summary>
 public static class ModelExtensions
 {
     extension(IMetadata<V1ObjectMeta> entity)
     {
-        /// <summary>Empty if it has none yet.</summary>
+        /// <summary>Empty if the object has no name yet.</summary>
         public string Name() => entity.Metadata.Name ?? "";
 
-        /// <summary>Null for an object of the whole cluster.</summary>
+        /// <summary>Null for a cluster-scoped object.</summary>
         public string? Namespace() => entity.Metadata.NamespaceProperty;
 
-        /// <summary>Empty if the server has not seen it yet.</summary>
+        /// <summary>Empty until the server has created the object.</summary>
         public string Uid() => entity.Metadata.Uid ?? "";
 
         public string? ResourceVersion() => entity.Metadata.ResourceVersion;
@@ -34,7 +34,7 @@ public static class ModelExtensions
 
         public string? GetAnnotation(string key) => Get(entity.Metadata.Annotations, key);
 
-        /// <summary>Null removes it.</summary>
+        /// <summary>A null value removes the key.</summary>
         public void SetLabel(string key, string? value) => Set(entity.EnsureMetadataLabels(), key, value);
 
         /// <inheritdoc cref="SetLabel"/>
@@ -45,18 +45,18 @@ public static class ModelExtensions
         public void AddOwnerReference(V1OwnerReference owner) =>
             (entity.Metadata.OwnerReferences ??= []).Add(owner);
 
-        /// <summary>The owner that controls it; at most one does.</summary>
+        /// <summary>The owner reference marked as controller; there is at most one.</summary>
         public V1OwnerReference? GetController() =>
             entity.Metadata.OwnerReferences?.FirstOrDefault(owner => owner.Controller == true);
 
-        /// <summary>Whether that very object owns it, not another one that has its name.</summary>
+        /// <summary>Compares by UID, so another owner with the same name does not match.</summary>
         public bool IsOwnedBy(IMetadata<V1ObjectMeta> owner) =>
             entity.Metadata.OwnerReferences?.Any(each => each.Uid == owner.Metadata.Uid) == true;
 
         public bool HasFinalizer(string finalizer) => entity.Metadata.Finalizers?.Contains(finalizer) == true;
     }
 
-    /// <summary>A reference that makes <paramref name="owner"/> the controller of what carries it.</summary>
+    /// <summary>Creates an owner reference with <paramref name="owner"/> as the controller.</summary>
     public static V1OwnerReference MakeOwnerReference(this IKubernetesObject<V1ObjectMeta> owner) => new()
     {
         ApiVersion = owner.ApiVersion,

@@ -1,15 +1,15 @@
 namespace Kv.Kubernetes;
 
-/// <summary>Which part of a container's log.</summary>
+/// <summary>Selects which part of a container's log to read.</summary>
 public sealed record PodLogOptions
 {
-    /// <summary>Null if the pod has one.</summary>
+    /// <summary>May be null if the pod has only one container.</summary>
     public string? Container { get; init; }
 
-    /// <summary>The container before its last restart.</summary>
+    /// <summary>Whether to read the log from before the container's last restart.</summary>
     public bool Previous { get; init; }
 
-    /// <summary>Go on as the container writes.</summary>
+    /// <summary>Whether to keep streaming new output.</summary>
     public bool Follow { get; init; }
 
     public int? TailLines { get; init; }

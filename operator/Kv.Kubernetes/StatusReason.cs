@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes;
 
-/// <summary>The words by which the API tells its errors apart (metav1.StatusReason).</summary>
+/// <summary>The API's error reasons (metav1.StatusReason).</summary>
 public static class StatusReason
 {
     public const string AlreadyExists = "AlreadyExists";

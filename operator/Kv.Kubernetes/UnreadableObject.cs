@@ -1,7 +1,7 @@
 namespace Kv.Kubernetes;
 
-/// <summary>An object that the API has and that does not fit its type here: the schema of a custom resource may allow
-/// more than a model does.</summary>
-/// <param name="Type">What happened to it; in a list, that it is there.</param>
-/// <param name="Why">What does not fit.</param>
+/// <summary>An object that could not be deserialized. A CRD's schema may allow values that the C# model does not.
+/// </summary>
+/// <param name="Type">The watch event type. For a list item it only means that the object exists.</param>
+/// <param name="Why">The deserialization error.</param>
 public sealed record UnreadableObject(WatchEventType Type, ObjectKey Key, string? ResourceVersion, string Why);

@@ -5,9 +5,9 @@ public enum WatchEventType
     Added,
     Modified,
 
-    /// <summary>The object is gone, or no longer what was asked for; it comes as it was last.</summary>
+    /// <summary>The object was deleted or no longer matches the selector. The event carries its last state.</summary>
     Deleted,
 
-    /// <summary>Nothing happened; the object holds only the resource version up to which that is so.</summary>
+    /// <summary>A progress notification. The object contains only a resource version.</summary>
     Bookmark,
 }

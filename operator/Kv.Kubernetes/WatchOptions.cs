@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes;
 
-/// <summary>What to watch.</summary>
+/// <summary>Options of a watch request.</summary>
 public sealed record WatchOptions
 {
     /// <inheritdoc cref="ListOptions.Namespace"/>
@@ -10,17 +10,17 @@ public sealed record WatchOptions
 
     public string? FieldSelector { get; init; }
 
-    /// <summary>Where a list or an earlier watch ended. Null: what is there comes first, as if it had just been
-    /// added.</summary>
+    /// <summary>The version at which a list or an earlier watch ended. If null, the watch starts with an Added event
+    /// for each existing object.</summary>
     public string? ResourceVersion { get; init; }
 
-    /// <summary>Whether <see cref="WatchEventType.Bookmark"/> is wanted.</summary>
+    /// <summary>Whether to request <see cref="WatchEventType.Bookmark"/> events.</summary>
     public bool AllowBookmarks { get; init; }
 
-    /// <summary>When the server is to end the watch; null leaves it to the server.</summary>
+    /// <summary>How long the server should keep the watch open; null for its default.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>After how long without a byte the connection counts as dead, though nothing says so.</summary>
+    /// <summary>The connection counts as dead if no data arrives for this long.</summary>
     public TimeSpan? IdleMax { get; init; }
 
     /// <inheritdoc cref="ListOptions.MetadataOnly"/>

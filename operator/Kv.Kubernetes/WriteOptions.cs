@@ -1,20 +1,21 @@
 namespace Kv.Kubernetes;
 
-/// <summary>How to write.</summary>
+/// <summary>Options of a create, update or patch request.</summary>
 public sealed record WriteOptions
 {
     public static WriteOptions Default { get; } = new();
 
-    /// <summary>Under which name the server notes who owns the fields.</summary>
+    /// <summary>The name that the server records as the owner of the written fields.</summary>
     public string? FieldManager { get; init; }
 
-    /// <summary>With server-side apply: take fields that others own, instead of being refused.</summary>
+    /// <summary>Whether server-side apply takes over fields of other managers instead of failing with a conflict.
+    /// </summary>
     public bool Force { get; init; }
 
-    /// <summary>Whether to go through everything, admission too, and then not to write.</summary>
+    /// <summary>Whether to run validation and admission without storing the result.</summary>
     public bool DryRun { get; init; }
 
-    /// <summary>"Strict", "Warn" or "Ignore": what to make of fields that the server does not know.</summary>
+    /// <summary>How the server treats unknown fields: "Strict", "Warn" or "Ignore".</summary>
     public string? FieldValidation { get; init; }
 
     /// <summary>"status", "scale", "eviction"; null for the object itself.</summary>

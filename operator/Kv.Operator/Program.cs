@@ -10,9 +10,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Operator;
 
-/// <summary>The way in: <c>kv-operator [flags]</c> runs the operator, <c>kv-operator crds [folder]</c> writes the
-/// custom resource definitions, <c>kv-operator schedule "30 3 * * *" [time zone]</c> says when that comes next,
-/// <c>kv-operator probe URL</c> asks a running one how it is: an image has no other program that could.</summary>
+/// <summary>The entry point. <c>kv-operator [flags]</c> runs the operator. <c>kv-operator crds [folder]</c> writes the
+/// CRDs. <c>kv-operator schedule "30 3 * * *" [time zone]</c> prints a schedule's next runs. <c>kv-operator probe
+/// URL</c> checks a running operator's health, because the image has no other HTTP client.</summary>
 internal static class Program
 {
     private const int ExitFailed = 1;
@@ -52,7 +52,7 @@ internal static class Program
         return 0;
     }
 
-    /// <summary>As the operator itself reads a schedule, with the time zones that it finds.</summary>
+    /// <summary>Prints the next runs, using the operator's own cron parser and time zone data.</summary>
     private static int TellRuns(string fields, string? timeZone)
     {
         try
@@ -118,7 +118,7 @@ internal static class Program
 
     private static void Stop(PosixSignalContext signal, CancellationTokenSource stopping)
     {
-        signal.Cancel = true; // the process ends by itself, having put down what it holds
+        signal.Cancel = true; // shut down gracefully instead
         stopping.Cancel();
     }
 }

@@ -5,7 +5,8 @@ using Kv.Benchmarks.Measures;
 
 namespace Kv.Benchmarks;
 
-/// <summary>The subcommands of kv-bench. All share the options of a load; what one does not need it ignores.</summary>
+/// <summary>The subcommands of kv-bench. They share one set of load options, and each ignores those it does not need.
+/// </summary>
 public sealed class CommandLine
 {
     private static readonly TimeSpan DurationByDefault = TimeSpan.FromMinutes(1);
@@ -98,7 +99,7 @@ public sealed class CommandLine
         return command;
     }
 
-    // A frame as a body for a client that knows nothing of gRPC, such as h2load.
+    // Prints a request body for HTTP/2 clients that do not support gRPC, such as h2load.
     private Command Frame()
     {
         var what = new Argument<string>("what") { Description = "put or range" };

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Node.Tests;
 
-/// <summary>The rules of style that a machine can check and no analyzer does. What is not here is advice. Each finding
-/// is a line that an editor can jump to.</summary>
+/// <summary>Enforces the style rules that can be automated but that no analyzer covers. Other style rules are advisory.
+/// Each finding has a file and line that an editor can jump to.</summary>
 public sealed partial class TidyTests
 {
     private const int FileLinesMax = 500;
@@ -14,8 +14,8 @@ public sealed partial class TidyTests
 
     private static readonly string[] Folders = ["node", "operator", "tests"];
 
-    /// <summary>Who may be async is decided by folder: where decisions must be equal on all nodes, or one thread owns
-    /// the state, nothing waits.</summary>
+    /// <summary>async is banned in these folders, because their code must be deterministic or is owned by a single
+    /// thread.</summary>
     private static readonly string[] Pure =
         ["node/Kv.Raft/", "node/Kv.Storage/", "node/Kv.Store/", "node/Kv.Replication/"];
 
@@ -46,7 +46,7 @@ public sealed partial class TidyTests
         }),
     ];
 
-    /// <summary>Where a ban does not hold, and why.</summary>
+    /// <summary>Exemptions from the bans, each with its reason.</summary>
     private static readonly (string Path, string Banned, string Reason)[] Exceptions =
     [
         ("tests/Kv.Node.Tests/TidyTests.cs", "", "names what it bans"),
@@ -64,7 +64,7 @@ public sealed partial class TidyTests
     private static readonly string[] BannedEndings =
         ["Helper", "Helpers", "Util", "Utils", "Utilities", "Base", "Impl", "Common"];
 
-    /// <summary>Types whose names are not ours to choose: generated code and callers know them.</summary>
+    /// <summary>Type names that generated code or external APIs dictate.</summary>
     private static readonly string[] GivenNames = ["ClientBase", "ServiceBinderBase", "ChannelBase",
         "CallCredentialsConfiguratorBase", "ChannelCredentialsConfiguratorBase"];
 
@@ -73,7 +73,7 @@ public sealed partial class TidyTests
     {
         (string Path, string[] Lines)[] sources = [.. Sources()];
 
-        Assert.InRange(sources.Length, 50, 5000); // a test that reads nothing finds nothing
+        Assert.InRange(sources.Length, 50, 5000); // guards against scanning no files
         string[] findings = [.. sources.SelectMany(Findings)];
         Assert.True(findings.Length == 0, string.Join('\n', findings));
     }
@@ -138,7 +138,7 @@ public sealed partial class TidyTests
         }
     }
 
-    /// <summary>Methods by their looks: what stands between braces at the depth of a type's members.</summary>
+    /// <summary>Finds methods heuristically, as blocks whose braces are indented by one level.</summary>
     private static IEnumerable<(int Start, int Length)> LongMethods(string[] lines)
     {
         int start = -1;
@@ -154,7 +154,7 @@ public sealed partial class TidyTests
         }
     }
 
-    /// <summary>Whether what stands before the brace, up to an empty line, declares a type.</summary>
+    /// <summary>Whether the lines between the previous blank line and the brace declare a type.</summary>
     private static bool IsHeadOfType(string[] lines, int brace)
     {
         for (int index = brace - 1; index >= 0 && lines[index].Length > 0; index--)
@@ -166,7 +166,7 @@ public sealed partial class TidyTests
         return false;
     }
 
-    /// <summary>A list of cases is long because there are many, not because it is hard.</summary>
+    /// <summary>A switch with many cases is long but not complex, so it is exempt.</summary>
     private static bool IsFlatSwitch(string[] lines) =>
         lines.Count(line => line.StartsWith("            case ", StringComparison.Ordinal)) >= FlatSwitchCasesMin;
 

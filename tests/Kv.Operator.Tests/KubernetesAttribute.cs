@@ -2,22 +2,22 @@ using Xunit.v3;
 
 namespace Kv.Operator.Tests;
 
-/// <summary>Says which Kubernetes tests are for: <c>tests/run.sh</c> runs them a second time with Kubernetes' own API
-/// server, controllers and scheduler in the place of the sandbox's. Without this attribute it is the sandbox's
-/// alone.</summary>
+/// <summary>Selects the Kubernetes that a test runs on. <c>tests/run.sh</c> reruns marked tests with the upstream API
+/// server, controllers and scheduler. Unmarked tests run only on the sandbox.</summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 public sealed class KubernetesAttribute(string which) : Attribute, ITraitAttribute
 {
-    /// <summary>The sandbox's is judged by them, and so has to agree with the other.</summary>
+    /// <summary>Runs on both, which verifies that the sandbox behaves like upstream Kubernetes.</summary>
     public const string Both = "both";
 
-    /// <summary>Its own, where it is to be had.</summary>
+    /// <summary>Runs on the upstream control plane, if it is available.</summary>
     public const string Own = "own";
 
-    /// <summary>Real kubelets too: the cluster of <c>tests/tools/cluster.sh</c>, if it can run.</summary>
+    /// <summary>Runs with real kubelets on the cluster from <c>tests/tools/cluster.sh</c>, if it is available.
+    /// </summary>
     public const string Real = "real";
 
-    /// <summary>For single tests of a class that is for both.</summary>
+    /// <summary>Runs only on the sandbox; for individual tests in a class marked Both.</summary>
     public const string Sandbox = "sandbox";
 
     public string Which { get; } = which;

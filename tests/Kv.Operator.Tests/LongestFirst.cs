@@ -6,13 +6,14 @@ using Kv.Operator.Tests.Scenarios;
 using Xunit.Sdk;
 using Xunit.v3;
 
-// Much of what these tests do is to wait for processes: more of them than there are processors keep those busy.
+// These tests mostly wait for processes, so more threads than cores keep the CPUs busy.
 [assembly: CollectionBehavior(MaxParallelThreads = 3)]
 [assembly: TestCollectionOrderer(typeof(LongestFirst))]
 
 namespace Kv.Operator.Tests;
 
-/// <summary>Begins with what takes minutes, so that in the end no processor waits for the last of it.</summary>
+/// <summary>Starts the slowest collections first, so that the run does not end with one of them running alone.
+/// </summary>
 public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Long =

@@ -4,7 +4,7 @@ using Spectre.Console;
 
 namespace Kv.Sandbox;
 
-/// <summary>The way in: <c>up</c> and <c>down</c>.</summary>
+/// <summary>The entry point, with the <c>up</c> and <c>down</c> commands.</summary>
 internal static class Program
 {
     private const int WidthOfFiles = 1000;
@@ -23,7 +23,7 @@ internal static class Program
         root.Options.Add(directory);
         if (Console.IsOutputRedirected)
         {
-            // A file has no edge at which lines would have to be broken, and no colours.
+            // Disable line wrapping and colours when output is redirected.
             AnsiConsole.Profile.Width = WidthOfFiles;
             AnsiConsole.Profile.Capabilities.Ansi = false;
         }

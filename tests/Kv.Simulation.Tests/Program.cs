@@ -2,8 +2,7 @@ using Xunit.Runner.InProc.SystemConsole;
 
 namespace Kv.Simulation.Tests;
 
-/// <summary>Runs the tests; or, with options of <see cref="RunCommand"/>, seed after seed for as long as
-/// asked.</summary>
+/// <summary>Runs the tests, or runs the simulator directly if given the options of <see cref="RunCommand"/>.</summary>
 internal static class Program
 {
     public static async Task<int> Main(string[] arguments) =>

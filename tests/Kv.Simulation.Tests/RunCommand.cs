@@ -3,17 +3,17 @@ using Kv.Simulation.Tests.Checks;
 
 namespace Kv.Simulation.Tests;
 
-/// <summary>The simulator as a program:
+/// <summary>The simulator's command line:
 /// <code>
-/// --seed N                        runs that one, and shows the end of its trace if it fails
-/// --hours H, --seconds S          runs seeds for so long,
-/// --seeds N                       or so many of them, whichever comes first
-/// --from N                        beginning with this one; any by default
-/// --threads N                     so many at a time; one for each processor by default
-/// --failures N                    goes on until so many seeds have failed; 1 by default
-/// --trace N                       so many lines of the trace of one that fails
+/// --seed N                 run one seed, and print the end of its trace if it fails
+/// --hours H, --seconds S   stop after this time
+/// --seeds N                stop after N seeds, if that comes first
+/// --from N                 first seed; default: random
+/// --threads N              parallel runs; default: one per processor
+/// --failures N             stop after N failed seeds; default: 1
+/// --trace N                trace lines to print for a failed seed
 /// </code>
-/// Ends with 1 if a seed failed.</summary>
+/// The exit code is 1 if any seed failed.</summary>
 internal static class RunCommand
 {
     private const int TraceLines = 60;
@@ -21,7 +21,7 @@ internal static class RunCommand
     private static readonly string[] Names =
         ["--seed", "--hours", "--seconds", "--seeds", "--from", "--threads", "--failures", "--trace"];
 
-    /// <summary>Whether these are options of this program, and not of the tests' own.</summary>
+    /// <summary>Whether the arguments are for the simulator rather than the test runner.</summary>
     public static bool IsMeant(string[] arguments) => arguments is [var first, ..] && Names.Contains(first);
 
     public static int Run(string[] arguments)

@@ -4,8 +4,7 @@ using Kv.Simulation.Tests.Checks;
 
 namespace Kv.Simulation.Tests;
 
-/// <summary>Runs one seed after the other, on as many threads as there are processors: each run is a world of its own,
-/// of one thread.</summary>
+/// <summary>Runs consecutive seeds in parallel. Each simulation is independent and single-threaded.</summary>
 internal sealed class SeedRun(int from, int threads, Action<string> tell)
 {
     private static readonly TimeSpan TellInterval = TimeSpan.FromSeconds(10);
@@ -16,13 +15,13 @@ internal sealed class SeedRun(int from, int threads, Action<string> tell)
     private long _told;
     private int _next = from - 1;
 
-    /// <summary>Ends when so many seeds have failed.</summary>
+    /// <summary>The run stops after this many seeds have failed.</summary>
     public int FailuresMax { get; init; } = 1;
 
-    /// <summary>Lines of the trace that a failure is told with.</summary>
+    /// <summary>The number of trace lines printed with a failure.</summary>
     public int TraceLines { get; init; } = 60;
 
-    /// <summary>What went wrong, each with its seed.</summary>
+    /// <summary>The failure messages, each with its seed.</summary>
     public IReadOnlyCollection<string> Failures => _failures;
 
     public string Summary
@@ -42,7 +41,7 @@ internal sealed class SeedRun(int from, int threads, Action<string> tell)
         }
     }
 
-    /// <summary>Runs so many seeds, or for so long, whichever ends first.</summary>
+    /// <summary>Runs until the seed limit or the time limit is reached.</summary>
     public void Run(int seedsMax, TimeSpan time)
     {
         Thread[] workers =

@@ -7,11 +7,11 @@ using Kv.Testing.Linearizability;
 
 namespace Kv.Simulation.Tests;
 
-/// <summary>One run: members, clients and faults for a while; then everything is healed, the members settle, and all
-/// that was seen is judged.</summary>
+/// <summary>One simulation run. Members and clients run under faults for a while. Then all faults are healed, the
+/// members converge, and the recorded history is checked.</summary>
 internal sealed class Simulation : IDisposable
 {
-    // In one run of so many the members hear at once when another's process has ended.
+    // In one run out of this many, a dead process refuses connections, so its peers notice at once.
     private const int RefusingEvery = 4;
 
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
@@ -52,8 +52,9 @@ internal sealed class Simulation : IDisposable
         AddClients();
     }
 
-    /// <summary>Runs a seed to its end.</summary>
-    /// <exception cref="SimulationFailedException">With the seed, the finding and the end of the trace.</exception>
+    /// <summary>Runs the simulation for one seed.</summary>
+    /// <exception cref="SimulationFailedException">The run failed. The message has the seed, the error and the end of
+    /// the trace.</exception>
     public static SimulationReport Run(int seed, int traceLines = 60)
     {
         using var simulation = new Simulation(seed);
@@ -129,7 +130,7 @@ internal sealed class Simulation : IDisposable
         return Report();
     }
 
-    /// <summary>What was acknowledged must be there now, through whomever it is read.</summary>
+    /// <summary>Reads every key from every member, so that the history check detects any lost write.</summary>
     private void ReadEverything()
     {
         int open = 0;
@@ -153,7 +154,7 @@ internal sealed class Simulation : IDisposable
             throw new SimulationFailedException($"{open} reads of a healthy cluster were not answered");
     }
 
-    /// <summary>Watchers have been told of everything in the end, and it is what the stores hold.</summary>
+    /// <summary>Checks that the watchers have received all revisions and that their events match the stores.</summary>
     private void RequireWatched()
     {
         long current = _cluster.Running[0].Member.Store.Kv.CurrentRevision;

@@ -6,8 +6,8 @@ using Kv.Storage.Log;
 
 namespace Kv.Simulation.Tests;
 
-/// <summary>What a run is like, as its seed has it. Each leaves out most kinds of faults: where everything goes wrong
-/// all the time nothing ever gets far enough to go wrong in an interesting way.</summary>
+/// <summary>The parameters of a run, drawn from its seed. Each run enables only a few kinds of fault. With all faults
+/// at once, the cluster would make too little progress to reach interesting states.</summary>
 internal sealed record SimulationPlan
 {
     private const double FaultKindChance = 0.3;
@@ -24,20 +24,20 @@ internal sealed record SimulationPlan
 
     public required int Keys { get; init; }
 
-    /// <summary>Between two requests of a client, on average.</summary>
+    /// <summary>The average time between a client's requests.</summary>
     public required TimeSpan ClientPause { get; init; }
 
-    /// <summary>How long clients are at work and faults are made.</summary>
+    /// <summary>How long clients run and faults are injected.</summary>
     public required TimeSpan Duration { get; init; }
 
     public required IReadOnlyList<FaultKind> FaultKinds { get; init; }
 
-    /// <summary>Between two faults, on average.</summary>
+    /// <summary>The average time between faults.</summary>
     public required TimeSpan FaultPause { get; init; }
 
     public required bool ChangesMembers { get; init; }
 
-    /// <summary>Whether changes of the members are asked for two at a time.</summary>
+    /// <summary>Whether two membership changes are requested at once.</summary>
     public bool ChangesTwoAtOnce { get; init; }
 
     public required bool HasLeases { get; init; }
@@ -49,7 +49,7 @@ internal sealed record SimulationPlan
 
     public required HostOptions Hosts { get; init; }
 
-    /// <summary>How long a message takes to another host, usually.</summary>
+    /// <summary>The typical message latency between hosts.</summary>
     public required TimeSpan LinkDelay { get; init; }
 
     public static SimulationPlan Draw(Random random)
@@ -58,7 +58,7 @@ internal sealed record SimulationPlan
         bool isContest = kind == 0;
         int electionTicks = isContest ? random.Next(3, 6) : random.Next(2) == 0 ? 10 : random.Next(3, 10);
 
-        // The larger it is the more elections collide; but they must still come to an end.
+        // Higher latency causes more split votes. Limit it so that elections still finish.
         TimeSpan delayMost = Tick * electionTicks / 10;
         TimeSpan delay = random.Next(2) == 0 ? NearDelay : delayMost * Math.Pow(random.NextDouble(), 3);
         SimulationPlan plan = Draw(random, electionTicks, delay > NearDelay ? delay : NearDelay);
@@ -72,7 +72,7 @@ internal sealed record SimulationPlan
         };
     }
 
-    // Power is lost again and again, mostly in the middle of a slow write.
+    // Frequent power failures, mostly during slow writes.
     private SimulationPlan AsTrialOfDisks() => this with
     {
         FaultKinds = [FaultKind.CrashAtDisk, FaultKind.SlowDisk, FaultKind.MassCrash],
@@ -80,8 +80,8 @@ internal sealed record SimulationPlan
         ChangesMembers = false,
     };
 
-    // The log is shortened to one segment, or two, every few entries, and members that lag behind for a moment need a
-    // snapshot: power is lost in between.
+    // Power failures around snapshots. Every few entries, the WAL is purged to one or two segments, so even a briefly
+    // lagging member needs a snapshot.
     private SimulationPlan AsTrialOfSnapshots(Random random) => this with
     {
         FaultKinds = [FaultKind.CrashAtCheckpoint, FaultKind.CrashAtCheckpoint, FaultKind.Isolation, FaultKind.Crash],
@@ -97,7 +97,7 @@ internal sealed record SimulationPlan
         },
     };
 
-    // Of many voters two are taken out at once, and the leader is parted from most while it does so.
+    // Removes two voters of a large cluster at once, and partitions the leader from the majority during the change.
     private SimulationPlan AsTrialOfMembers(Random random) => this with
     {
         Founders = random.Next(3) == 0 ? 7 : 5,
@@ -107,7 +107,7 @@ internal sealed record SimulationPlan
         ChangesTwoAtOnce = true,
     };
 
-    // Few members that take turns at leading, each for a moment, and send their entries one by one.
+    // A small cluster with rapid leader changes, in which each message carries one entry.
     private SimulationPlan AsContest(Random random) => this with
     {
         Founders = random.Next(4) == 0 ? 5 : 3,

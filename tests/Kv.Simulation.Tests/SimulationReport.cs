@@ -1,6 +1,6 @@
 namespace Kv.Simulation.Tests;
 
-/// <summary>What a run came to: by the hash of its trace it can be told from any other.</summary>
+/// <summary>The result of a run. The trace hash identifies the exact sequence of events.</summary>
 internal sealed record SimulationReport(
     int Seed,
     ulong TraceHash,

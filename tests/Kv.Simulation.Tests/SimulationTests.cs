@@ -3,8 +3,8 @@ using Kv.Testing;
 
 namespace Kv.Simulation.Tests;
 
-/// <summary>Whole clusters, seed after seed. <c>KV_SEED</c> runs that one alone; <c>KV_SIM_SECONDS</c> gives them
-/// another time.</summary>
+/// <summary>Simulates whole clusters for many seeds. <c>KV_SEED</c> runs a single seed, and <c>KV_SIM_SECONDS</c>
+/// changes the time limit.</summary>
 public sealed class SimulationTests
 {
     private const int SeedsMax = 500;
@@ -22,8 +22,7 @@ public sealed class SimulationTests
         Assert.True(run.Failures.Count == 0, string.Join("\n\n", run.Failures));
     }
 
-    /// <summary>What it came to is compared with its trace, in which everything that happened has left a
-    /// mark.</summary>
+    /// <summary>Checks determinism. The compared reports include a hash of the whole trace.</summary>
     [Theory]
     [Seeds(5)]
     public void A_seed_is_a_run(int seed) => Assert.Equal(Simulation.Run(seed), Simulation.Run(seed));

@@ -16,7 +16,7 @@ public sealed class Command
 
     public string Verb { get; private set; } = "";
 
-    /// <summary>What follows the verb and is no pair, in order.</summary>
+    /// <summary>The arguments that are not name=value pairs, in order.</summary>
     public IReadOnlyList<string> Words => _words;
 
     public static Command Parse(string line)
@@ -36,7 +36,7 @@ public sealed class Command
         return command;
     }
 
-    /// <summary>Whether the command has the pair, or the word.</summary>
+    /// <summary>Whether the command has a pair or a word with this name.</summary>
     public bool Has(string name) => _values.ContainsKey(name) || _words.Contains(name);
 
     public string Text(string name) =>

@@ -4,14 +4,14 @@ using System.Text.Json;
 
 namespace Kv.Testing;
 
-/// <summary>Data directories, snapshot files and answers of real etcd servers, kept in <c>tests/fixtures/files</c>;
-/// the README there says how each was made.</summary>
+/// <summary>Data directories, snapshot files and responses of real etcd servers, stored in <c>tests/fixtures/files</c>.
+/// The README there explains how each was made.</summary>
 public static class Fixture
 {
     private static readonly string Files = Path.GetFullPath(Path.Combine(SourceFolder(), "../fixtures/files"));
 
-    /// <summary>Unpacks <c>{name}.tar.xz</c>; the data directory is <c>m1.etcd</c> (or m2, m3) in it. Log segments keep
-    /// their holes, so 64 MB of zeros take no room.</summary>
+    /// <summary>Unpacks <c>{name}.tar.xz</c>, which contains the data directory <c>m1.etcd</c> (or m2, m3). WAL
+    /// segments stay sparse, so their 64 MB of zeros use no disk space.</summary>
     public static TempDirectory Unpack(string name)
     {
         var target = new TempDirectory();
@@ -19,8 +19,8 @@ public static class Fixture
         return target;
     }
 
-    /// <summary>Unpacks <c>{name}.xz</c>, such as "3.5.30-snapshot.db", as the one file "{name}" of the directory
-    /// returned.</summary>
+    /// <summary>Decompresses <c>{name}.xz</c> into a new temporary directory. An example name is "3.5.30-snapshot.db".
+    /// </summary>
     public static TempDirectory Decompress(string name)
     {
         var target = new TempDirectory();
@@ -33,7 +33,7 @@ public static class Fixture
     public static JsonDocument Json(string name) =>
         JsonDocument.Parse(File.ReadAllBytes(Path.Combine(Files, name + ".json")));
 
-    /// <summary>The names of all archives that <see cref="Unpack"/> knows, in order.</summary>
+    /// <summary>The sorted names of all archives available to <see cref="Unpack"/>.</summary>
     public static IReadOnlyList<string> Archives =>
     [
         .. Directory.EnumerateFiles(Files, "*.tar.xz")

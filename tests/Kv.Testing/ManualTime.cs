@@ -1,6 +1,6 @@
 namespace Kv.Testing;
 
-/// <summary>A clock with timers, that goes when it is told to.</summary>
+/// <summary>A clock with timers that the test advances manually.</summary>
 public sealed class ManualTime(DateTimeOffset start) : TimeProvider
 {
     private readonly Lock _gate = new();
@@ -8,13 +8,13 @@ public sealed class ManualTime(DateTimeOffset start) : TimeProvider
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _ticks = start.UtcTicks;
 
-    /// <summary>A clock that begins in 1970.</summary>
+    /// <summary>Starts the clock at the Unix epoch.</summary>
     public ManualTime()
         : this(DateTimeOffset.UnixEpoch)
     {
     }
 
-    /// <summary>The time that has passed since it began.</summary>
+    /// <summary>The time since the clock's start.</summary>
     public TimeSpan Elapsed => TimeSpan.FromTicks(GetTimestamp() - start.UtcTicks);
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
@@ -33,7 +33,7 @@ public sealed class ManualTime(DateTimeOffset start) : TimeProvider
         return timer;
     }
 
-    /// <summary>Waits until something waits for at least so long, and for less than so long.</summary>
+    /// <summary>Waits until there is a timer whose remaining time is in the range [least, most).</summary>
     public async Task WaitForTimerAsync(TimeSpan least, TimeSpan most)
     {
         var deadline = TimeSpan.FromSeconds(60);
@@ -52,7 +52,7 @@ public sealed class ManualTime(DateTimeOffset start) : TimeProvider
         }
     }
 
-    /// <summary>Lets the time pass, and whatever is due in it happen, in order.</summary>
+    /// <summary>Advances the clock and fires due timers in order.</summary>
     public void Advance(TimeSpan time)
     {
         long end = GetTimestamp() + time.Ticks;

@@ -5,8 +5,7 @@ using System.Text;
 
 namespace Kv.Testing;
 
-/// <summary>HTTP/2 by hand: frames as bytes, to be altered, and a connection that sends them without
-/// allocating.</summary>
+/// <summary>Builds raw HTTP/2 frames, which tests can mutate or send without allocating.</summary>
 public static class RawHttp2
 {
     public const byte Data = 0;
@@ -24,12 +23,12 @@ public static class RawHttp2
 
     public static readonly byte[] Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray();
 
-    /// <summary>What a client begins a connection with that wants nothing special; each time new, as it may be
-    /// altered.</summary>
+    /// <summary>The client preface and an empty SETTINGS frame. Each call returns a new array, so callers may modify
+    /// it.</summary>
     public static byte[] Opening() => [.. Preface, .. Frame(Settings, 0, 0, [])];
 
-    /// <summary>The same from a client that lets the server send so many bytes of answers, for one stream and for all,
-    /// before it is asked again.</summary>
+    /// <summary>A client opening that grants the given flow-control window to each stream and to the connection.
+    /// </summary>
     public static byte[] Opening(int windowBytes)
     {
         byte[] window = new byte[4];
@@ -60,13 +59,13 @@ public static class RawHttp2
             ("content-type", "application/grpc"), ("te", "trailers"), .. more,
         ]);
 
-    /// <summary>The headers with which a request begins.</summary>
+    /// <summary>The HEADERS frame that starts a request.</summary>
     public static byte[] Request(int stream, params (string Name, string Value)[] headers)
     {
         var block = new MemoryStream();
         foreach ((string name, string value) in headers)
         {
-            block.WriteByte(0); // a literal that is not indexed, with a literal name; neither Huffman coded
+            block.WriteByte(0); // HPACK literal: new name, no indexing, no Huffman coding
             block.WriteByte((byte)name.Length);
             block.Write(Encoding.ASCII.GetBytes(name));
             block.WriteByte((byte)value.Length);
@@ -79,7 +78,7 @@ public static class RawHttp2
     public static byte[] Message(int stream, ReadOnlySpan<byte> payload, byte flags = EndStream) =>
         Frame(Data, flags, stream, GrpcFrame(payload));
 
-    /// <summary>A message as it stands in the body of a call: a flag, its length, and its bytes.</summary>
+    /// <summary>Frames a gRPC message: compression flag, length, payload.</summary>
     public static byte[] GrpcFrame(ReadOnlySpan<byte> payload, byte flag = 0)
     {
         const int PrefixBytes = 5;

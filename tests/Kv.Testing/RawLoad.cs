@@ -3,11 +3,11 @@ using System.Net.Sockets;
 
 namespace Kv.Testing;
 
-/// <summary>One gRPC call over and over on one connection, from bytes made beforehand: once it runs, it allocates
-/// nothing, so that what is allocated is allocated by the server, wherever that is.</summary>
+/// <summary>Repeats one gRPC call on one connection, using prebuilt bytes. It allocates nothing while running, so all
+/// measured allocations are the server's.</summary>
 public sealed class RawLoad
 {
-    /// <summary>Calls that are under way at once.</summary>
+    /// <summary>The number of concurrent calls.</summary>
     public const int BatchCalls = 50;
 
     private const int FramesPerCall = 2;
@@ -19,9 +19,9 @@ public sealed class RawLoad
     private int _nextStream = 1;
 
     /// <param name="socket">A new connection.</param>
-    /// <param name="path">The method's.</param>
-    /// <param name="message">The request's, without a frame.</param>
-    /// <param name="answerBytesMax">The longest answer's, which is what its client lets the server send.</param>
+    /// <param name="path">The method's path.</param>
+    /// <param name="message">The request message, without gRPC framing.</param>
+    /// <param name="answerBytesMax">The maximum response size, used to size the flow-control window.</param>
     public RawLoad(Socket socket, string path, byte[] message, int answerBytesMax)
     {
         _socket = socket;
@@ -33,7 +33,7 @@ public sealed class RawLoad
             Add(batch, RawHttp2.Message(0, message));
         }
 
-        // What the answers take of the connection's window is given back with each batch.
+        // Each batch replenishes the connection's flow-control window for its responses.
         byte[] window = new byte[4];
         BinaryPrimitives.WriteInt32BigEndian(window, BatchCalls * answerBytesMax);
         batch.AddRange(RawHttp2.Frame(RawHttp2.WindowUpdate, 0, 0, window));
@@ -41,7 +41,7 @@ public sealed class RawLoad
         _socket.Send(RawHttp2.Opening());
     }
 
-    /// <summary>Sends so many batches, each when the one before has ended.</summary>
+    /// <summary>Sends the given number of batches, waiting for each to complete.</summary>
     public void Run(int batches)
     {
         for (int batch = 0; batch < batches; batch++)
@@ -59,7 +59,7 @@ public sealed class RawLoad
     {
         for (int index = 0; index < _streamOffsets.Count; index++)
         {
-            int stream = _nextStream + (index / FramesPerCall * 2); // clients have the odd ones
+            int stream = _nextStream + (index / FramesPerCall * 2); // client stream IDs are odd
             BinaryPrimitives.WriteInt32BigEndian(_batch.AsSpan(_streamOffsets[index]), stream);
         }
 

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Kv.Testing;
 
-/// <summary>A peer that answers each connection just as a test says, also against all rules.</summary>
+/// <summary>A fake peer whose responses the test scripts, including protocol violations.</summary>
 public sealed class RawPeer : IAsyncDisposable
 {
     public const string StreamHead =
@@ -18,8 +18,8 @@ public sealed class RawPeer : IAsyncDisposable
     private int _requests;
     private int _streams;
 
-    /// <param name="answer">Gets the head of the request and the connection, which is closed when it returns.</param>
-    /// <param name="address">Where it listens; anywhere if null.</param>
+    /// <param name="answer">Receives the request headers and the connection, which is closed when it returns.</param>
+    /// <param name="address">The listen address, or null for a free loopback port.</param>
     public RawPeer(Func<string, NetworkStream, CancellationToken, Task> answer, IPEndPoint? address = null)
     {
         _answer = answer;
@@ -32,10 +32,10 @@ public sealed class RawPeer : IAsyncDisposable
 
     public int Requests => Volatile.Read(ref _requests);
 
-    /// <summary>How many of them asked for a stream; there are probes too, from time to time.</summary>
+    /// <summary>The number of stream requests received, which excludes the periodic probes.</summary>
     public int Streams => Volatile.Read(ref _streams);
 
-    /// <summary>Answers streams with these bytes, then says no more until it is disposed of.</summary>
+    /// <summary>Sends these bytes on each stream, then keeps it open and idle.</summary>
     public static RawPeer Streaming(byte[] content) => new(async (head, connection, stop) =>
     {
         if (!IsForStream(head))
@@ -45,11 +45,11 @@ public sealed class RawPeer : IAsyncDisposable
         await HoldAsync(connection, stop);
     });
 
-    /// <summary>Says nothing until the other side closes the connection, or the test is over.</summary>
+    /// <summary>Keeps the connection idle until the other side closes it or the test ends.</summary>
     public static async Task HoldAsync(NetworkStream connection, CancellationToken stop) =>
         await connection.ReadAtLeastAsync(new byte[1], 1, throwOnEndOfStream: false, stop);
 
-    /// <summary>Does not even read until the test is over.</summary>
+    /// <summary>Waits for the end of the test without reading from the connection.</summary>
     public static async Task FreezeAsync(CancellationToken stop)
     {
         var over = new TaskCompletionSource();
@@ -57,7 +57,7 @@ public sealed class RawPeer : IAsyncDisposable
         await over.Task;
     }
 
-    /// <summary>Answers every request with this.</summary>
+    /// <summary>Sends the same response to every request.</summary>
     public static RawPeer Answering(string response) => new(async (_, connection, stop) =>
         await connection.WriteAsync(Encoding.ASCII.GetBytes(response), stop));
 
@@ -84,7 +84,7 @@ public sealed class RawPeer : IAsyncDisposable
         catch (Exception fault)
             when (fault is OperationCanceledException or SocketException or InvalidOperationException)
         {
-            // Disposed of.
+            // The peer was disposed.
         }
     }
 
@@ -103,7 +103,7 @@ public sealed class RawPeer : IAsyncDisposable
             }
             catch (Exception fault) when (fault is OperationCanceledException or IOException)
             {
-                // The other side has gone, or the test is over.
+                // The client disconnected or the test ended.
             }
         }
     }

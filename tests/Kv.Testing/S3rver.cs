@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Testing;
 
-/// <summary>A store that speaks S3 and checks who asks, in a process of its own: s3rver, which
-/// <c>tests/tools/get-s3rver.sh</c> fetches.</summary>
+/// <summary>Runs s3rver, an S3-compatible server that checks credentials, as a child process.
+/// <c>tests/tools/get-s3rver.sh</c> downloads it.</summary>
 public sealed class S3rver : IDisposable
 {
     public const string Bucket = "backups";
@@ -44,15 +44,15 @@ public sealed class S3rver : IDisposable
         _process = Process.Start(start)!;
     }
 
-    /// <summary>"host:port".</summary>
+    /// <summary>The listen address, as "host:port".</summary>
     public string Address { get; private set; } = "";
 
-    /// <summary>The content of what is kept, by files of the store's own.</summary>
+    /// <summary>The paths of the files in which s3rver stores object contents.</summary>
     public IEnumerable<string> Objects =>
         Directory.EnumerateFiles(_directory.Path, "*._S3rver_object", SearchOption.AllDirectories);
 
-    /// <param name="refusals">How many writes it answers with an error of its own first; each is followed by a line to
-    /// <see cref="ReadLineAsync"/>, "it refuses".</param>
+    /// <param name="refusals">The number of initial writes that fail with a server error. Each failure prints "it
+    /// refuses", which <see cref="ReadLineAsync"/> returns.</param>
     public static async Task<S3rver> StartAsync(int refusals = 0, string host = "127.0.0.1")
     {
         var store = new S3rver(refusals, host);
@@ -66,7 +66,7 @@ public sealed class S3rver : IDisposable
         throw new InvalidOperationException("s3rver does not listen; it may have said why above.");
     }
 
-    /// <summary>What it says next; null if it has ended.</summary>
+    /// <summary>Reads the process's next output line. Returns null if it has exited.</summary>
     public Task<string?> ReadLineAsync() => _process.StandardOutput.ReadLineAsync().WaitAsync(Patience);
 
     public void Dispose()

@@ -6,8 +6,8 @@ using Xunit.v3;
 
 namespace Kv.Testing;
 
-/// <summary>Runs a theory once for each of the seeds 1 to <paramref name="count"/>. The seed is the test's argument and
-/// so stands in its name; <c>KV_SEED=n</c> runs that one alone, also one beyond the count.</summary>
+/// <summary>Runs a theory once for each seed from 1 to <paramref name="count"/>. The seed is the test's argument, so it
+/// appears in the test name. <c>KV_SEED=n</c> runs only seed n, which may exceed the count.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class SeedsAttribute(int count) : DataAttribute
 {

@@ -4,19 +4,19 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Testing;
 
-/// <summary>The bytes of a simulated file, and what a crash may make of them: of each sector written since the last
-/// sync, any version since then may be what the disk holds, whatever became of its neighbours, and any of the lengths
-/// may be the file's. Held in a file of anonymous memory, so that it can be mapped just as a real one.</summary>
+/// <summary>The contents of a simulated file. After a crash, each sector independently holds any version written since
+/// the last sync, and the file has any length it had since then. The data is in an anonymous memory file, so it can be
+/// memory-mapped like a real file.</summary>
 internal sealed partial class SimulatedContent : IDisposable
 {
     public const int SectorSize = 512;
 
     private readonly RealFile _memory = new("(memory)", CreateMemoryFile(), isWritable: true);
 
-    // Oldest version first: what is on disk for sure.
+    // The versions of each unsynced sector, starting with the last durable one.
     private readonly Dictionary<long, List<byte[]>> _unsynced = [];
 
-    // What a failed sync dropped: the kernel holds it for clean, so that later syncs pass over it.
+    // Sectors lost by a failed sync. The kernel marks them clean, so later syncs skip them.
     private readonly Dictionary<long, List<byte[]>> _dropped = [];
     private readonly List<long> _lengths = [0];
 
@@ -25,7 +25,7 @@ internal sealed partial class SimulatedContent : IDisposable
 
     public long Length => _memory.Length;
 
-    /// <summary>How much room the file takes, if all below its end takes room.</summary>
+    /// <summary>The disk space that the file uses, assuming that it is not sparse.</summary>
     public long AllocatedBytes { get; private set; }
 
     public int Read(long offset, Span<byte> destination) => _memory.Read(offset, destination);
@@ -80,8 +80,8 @@ internal sealed partial class SimulatedContent : IDisposable
         _unsynced.Clear();
     }
 
-    /// <summary>Becomes what the disk held when the power went; <paramref name="pick"/> chooses from so many
-    /// versions.</summary>
+    /// <summary>Reverts to a state that a power failure could leave. <paramref name="pick"/> gets the number of
+    /// versions and returns the index of one.</summary>
     public void Crash(Func<int, int> pick)
     {
         long length = _lengths[pick(_lengths.Count)];

@@ -2,38 +2,38 @@ using Kv.Storage;
 
 namespace Kv.Testing;
 
-/// <summary>A disk in memory that is worse than any real one, as its chance decides. Until a file is synced a crash
-/// keeps any of its changed sectors and loses the others; until a directory is synced a crash may undo what changed in
-/// it. A sync that failed has lost what it was to save, though reads do not show it, and later syncs do not bring it
-/// back. Changes are counted, so that a test can crash or fail at each of them in turn.</summary>
+/// <summary>An in-memory disk with randomized worst-case failures. A crash keeps an arbitrary subset of unsynced
+/// sectors and may undo unsynced directory changes. After a failed sync, reads still return the data, but later syncs
+/// do not make it durable. Operations are numbered, so a test can inject a crash or error at each one in turn.
+/// </summary>
 public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
 {
     private readonly SimulatedNames _names = new();
     private readonly List<SimulatedContent> _contents = [];
     private bool _isOff;
 
-    /// <summary>How many changes were asked for so far: writes, lengths, syncs, names.</summary>
+    /// <summary>The number of modifying operations so far: writes, length changes, syncs and directory changes.
+    /// </summary>
     public long OperationCount { get; private set; }
 
-    /// <summary>The power goes during the change of this number: it may have happened in whole, in part or not at
-    /// all.</summary>
+    /// <summary>The power fails during this operation, which may take effect fully, partly or not at all.</summary>
     public long? CrashAtOperation { get; set; }
 
-    /// <summary>The change of this number fails with an <see cref="IOException"/>, a write after some of it.</summary>
+    /// <summary>This operation throws an <see cref="IOException"/>. A write may be partly done.</summary>
     public long? FailAtOperation { get; set; }
 
     public bool FailNextSync { get; set; }
 
-    /// <summary>How many operations failed because the test wanted it, or for want of room.</summary>
+    /// <summary>The number of operations that failed by injection or because the disk was full.</summary>
     public long FailureCount { get; private set; }
 
-    /// <summary>Files may take this much room in all.</summary>
+    /// <summary>The total space available to files.</summary>
     public long CapacityBytes { get; set; } = long.MaxValue;
 
-    /// <summary>Whether there is room for the name of another file.</summary>
+    /// <summary>Whether there is space for another directory entry.</summary>
     public bool HasRoomForNames { get; set; } = true;
 
-    /// <summary>The room that files take now.</summary>
+    /// <summary>The space that files currently use.</summary>
     public long UsedBytes
     {
         get
@@ -43,15 +43,15 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
         }
     }
 
-    /// <summary>Whether the power is gone, and <see cref="Crash"/> is due.</summary>
+    /// <summary>Whether the power is off. Call <see cref="Crash"/> to restore it.</summary>
     public bool IsOff => _isOff;
 
     internal int Life { get; private set; }
 
     internal Lock Gate { get; } = new();
 
-    /// <summary>Turns the power off, if it is not, and on again: what was open is of no more use, and the disk holds
-    /// what was synced and some of what was not.</summary>
+    /// <summary>Power-cycles the disk. Open files become unusable. Synced data survives, along with a random part of
+    /// the unsynced data.</summary>
     public void Crash()
     {
         lock (Gate)
@@ -171,7 +171,7 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
         throw new IOException($"operation {OperationCount} failed, as the test asked");
     }
 
-    /// <summary>How much of a write of <paramref name="count"/> bytes will be done.</summary>
+    /// <summary>Returns how many of the <paramref name="count"/> bytes will be written.</summary>
     internal long BeginWrite(int life, SimulatedContent content, long offset, long count)
     {
         RequireAlive(life);
@@ -186,7 +186,7 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
         return fits >= count ? count : ToSector(offset, Math.Max(fits, 0));
     }
 
-    /// <summary>Whether the sync is to succeed; if not, <see cref="End"/> says why.</summary>
+    /// <summary>Returns whether the sync will succeed. If not, <see cref="End"/> throws the error.</summary>
     internal bool BeginSync(int life)
     {
         RequireAlive(life);
@@ -232,11 +232,12 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
         }
     }
 
-    // A write that stops half way stops where a sector ends.
+    // A partial write ends on a sector boundary.
     private static long ToSector(long offset, long count) =>
         Math.Max(((offset + count) / SimulatedContent.SectorSize * SimulatedContent.SectorSize) - offset, 0);
 
-    // A crash that loses all, and one that loses nothing, are too rare if each sector has its own chance.
+    // Pick "lose everything" and "lose nothing" explicitly, because independent choices per sector would rarely produce
+    // them.
     private Func<int, int> PickVersions() => random.Next(6) switch
     {
         0 => static _ => 0,

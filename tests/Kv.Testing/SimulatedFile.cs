@@ -2,7 +2,7 @@ using Kv.Storage;
 
 namespace Kv.Testing;
 
-/// <summary>An open file of a <see cref="SimulatedDisk"/>, of no more use once that has crashed.</summary>
+/// <summary>An open file on a <see cref="SimulatedDisk"/>. It becomes unusable when the disk crashes.</summary>
 internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content, string path, FileAccessMode mode)
     : IFile
 {

@@ -1,8 +1,8 @@
 namespace Kv.Testing;
 
-/// <summary>The directories of a simulated disk. A change of names is one step, and is sure to be on disk once a
-/// directory that it changed was synced; of the others a crash undoes any, except that a change of a name is not kept
-/// without the earlier ones of that name.</summary>
+/// <summary>The directories of a simulated disk. Each create, rename or delete is atomic, and becomes durable when an
+/// affected directory is synced. A crash can undo any unsynced change, but keeps a change only if it also keeps all
+/// earlier changes to the same name.</summary>
 internal sealed class SimulatedNames
 {
     private readonly Folder _root = new();
@@ -63,7 +63,7 @@ internal sealed class SimulatedNames
         _root.ForgetUnsynced();
     }
 
-    /// <summary>All files that have a name now.</summary>
+    /// <summary>All files that currently have a directory entry.</summary>
     public IEnumerable<SimulatedContent> Files() => _root.Files();
 
     private void Keep(HashSet<Binding[]> kept)
@@ -92,7 +92,7 @@ internal sealed class SimulatedNames
 
     private static string[] Parts(string path) => path.Split('/', StringSplitOptions.RemoveEmptyEntries);
 
-    /// <summary>What a name in a folder leads to from now on; null for nothing.</summary>
+    /// <summary>A change to one directory entry. A null node deletes the entry.</summary>
     private readonly record struct Binding(Folder Folder, string Name, object? Node)
     {
         public (Folder, string) Place => (Folder, Name);

@@ -3,14 +3,14 @@ using System.Net.Sockets;
 
 namespace Kv.Testing;
 
-/// <summary>Reads what a server sends and looks only for the ends of streams, good or bad. It allocates
-/// nothing.</summary>
+/// <summary>Reads HTTP/2 frames from a server and counts the streams that end, successfully or not. Does not allocate.
+/// </summary>
 public sealed class StreamEnds(Socket socket)
 {
     private readonly byte[] _received = new byte[64 * 1024];
     private int _kept;
 
-    /// <summary>Reads until so many streams more have ended.</summary>
+    /// <summary>Reads until the given number of further streams have ended.</summary>
     public void Await(int count)
     {
         while (count > 0)
@@ -48,7 +48,8 @@ public sealed class StreamEnds(Socket socket)
         {
             RawHttp2.Headers or RawHttp2.Data => (flags & RawHttp2.EndStream) != 0,
 
-            // After a whole answer comes a reset without an error, if the server wants no more of the request.
+            // A reset with NO_ERROR only follows a complete response, to stop the request body, so do not count it
+            // twice.
             RawHttp2.Reset => BinaryPrimitives.ReadInt32BigEndian(frame[RawHttp2.FrameHeaderBytes..]) != 0,
             RawHttp2.GoAway => throw new IOException("The server sent GOAWAY."),
             _ => false,

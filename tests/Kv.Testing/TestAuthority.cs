@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Testing;
 
-/// <summary>An authority of a test's own, and all that it can be made to issue.</summary>
+/// <summary>A test CA that can issue valid and deliberately invalid certificates.</summary>
 public sealed class TestAuthority
 {
     public const string ServerUse = "1.3.6.1.5.5.7.3.1";
@@ -14,13 +14,13 @@ public sealed class TestAuthority
 
     private readonly TestAuthority? _issuer;
 
-    /// <param name="issuer">Who vouches for it; null if it does so itself.</param>
+    /// <param name="issuer">The parent CA, or null for a self-signed root.</param>
     public TestAuthority(string name = "test authority", TestAuthority? issuer = null)
         : this(name, new CertificateWishes { IsAuthority = true }, issuer)
     {
     }
 
-    /// <summary>One that was made otherwise than authorities should.</summary>
+    /// <summary>Creates a CA with custom, possibly invalid, certificate options.</summary>
     public TestAuthority(string name, CertificateWishes wishes, TestAuthority? issuer)
     {
         _issuer = issuer;
@@ -31,7 +31,7 @@ public sealed class TestAuthority
 
     public string Pem => Certificate.ExportCertificatePem() + "\n";
 
-    /// <summary>This and those above it, less the last, which who checks must know.</summary>
+    /// <summary>This CA and its parents, excluding the root, which the verifier must already trust.</summary>
     private string ChainPem => _issuer is null ? "" : Pem + _issuer.ChainPem;
 
     public TestCertificate Issue(string commonName, CertificateWishes? wishes = null)
@@ -40,7 +40,7 @@ public sealed class TestAuthority
         return new TestCertificate(certificate, certificate.ExportCertificatePem() + "\n" + ChainPem);
     }
 
-    /// <summary>A list of what shall not be trusted any more, in DER.</summary>
+    /// <summary>Creates a DER revocation list for the given certificates.</summary>
     public byte[] Revoke(params IEnumerable<TestCertificate> certificates)
     {
         var list = new CertificateRevocationListBuilder();
@@ -111,16 +111,16 @@ public sealed class TestAuthority
     }
 }
 
-/// <summary>How a certificate is to be; by default a good one.</summary>
+/// <summary>Options for a test certificate. The defaults produce a valid one.</summary>
 public sealed record CertificateWishes
 {
-    /// <summary>Names and addresses.</summary>
+    /// <summary>The DNS names and IP addresses for the SAN extension.</summary>
     public IReadOnlyList<string> Hosts { get; init; } = [];
 
-    /// <summary>Object identifiers; any if empty.</summary>
+    /// <summary>The extended key usage OIDs. Empty allows any usage.</summary>
     public IReadOnlyList<string> Uses { get; init; } = [];
 
-    /// <summary>When it begins and ends, from now.</summary>
+    /// <summary>The start and end of the validity period, relative to now.</summary>
     public TimeSpan From { get; init; } = TimeSpan.FromDays(-1);
 
     public TimeSpan End { get; init; } = TimeSpan.FromDays(1);
@@ -129,24 +129,24 @@ public sealed record CertificateWishes
 
     public bool IsAuthority { get; init; }
 
-    /// <summary>Whether it says at all if it is an authority.</summary>
+    /// <summary>Whether the certificate has a basic constraints extension.</summary>
     public bool HasConstraints { get; init; } = true;
 
-    /// <summary>Whether an authority's key is for signing certificates.</summary>
+    /// <summary>Whether a CA's key usage allows signing certificates.</summary>
     public bool MaySign { get; init; } = true;
 
-    /// <summary>Signed by somebody else than it says.</summary>
+    /// <summary>Whether the certificate is signed with a key that does not belong to its stated issuer.</summary>
     public bool IsForged { get; init; }
 }
 
-/// <summary>A certificate with its key.</summary>
-/// <param name="ChainPem">With the certificates of who issued it, less the last.</param>
+/// <summary>A certificate with its private key.</summary>
+/// <param name="ChainPem">The certificate and its intermediates, without the root.</param>
 public sealed record TestCertificate(X509Certificate2 Certificate, string ChainPem)
 {
-    /// <summary>PKCS #8.</summary>
+    /// <summary>The private key in PKCS #8 format.</summary>
     public string KeyPem => Key.ExportPkcs8PrivateKeyPem() + "\n";
 
-    /// <summary>As OpenSSL of old writes it: with the name of the algorithm.</summary>
+    /// <summary>The private key in OpenSSL's traditional format, whose PEM label names the algorithm.</summary>
     public string OldKeyPem => Key switch
     {
         RSA rsa => rsa.ExportRSAPrivateKeyPem(),
@@ -157,7 +157,7 @@ public sealed record TestCertificate(X509Certificate2 Certificate, string ChainP
     private AsymmetricAlgorithm Key =>
         (AsymmetricAlgorithm?)Certificate.GetECDsaPrivateKey() ?? Certificate.GetRSAPrivateKey()!;
 
-    /// <summary>Writes both files, over those that may be there.</summary>
+    /// <summary>Writes the certificate chain and the key, overwriting existing files.</summary>
     public void WriteTo(string certificatePath, string keyPath)
     {
         File.WriteAllText(certificatePath, ChainPem);

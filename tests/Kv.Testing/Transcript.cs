@@ -3,23 +3,23 @@ using System.Text;
 
 namespace Kv.Testing;
 
-/// <summary>A test that reads as a conversation: commands, a line of dashes, and the answer expected to them, block
-/// after block; lines that begin with '#' are prose, and an empty line ends an answer. With <c>KV_REWRITE=1</c> the
-/// answers are written anew into the source tree, and the diff is what there is to review.</summary>
+/// <summary>Runs data-driven tests from a text file. Each block has commands, a line of dashes, and the expected
+/// output, which ends at an empty line. Lines that start with '#' are comments. With <c>KV_REWRITE=1</c>, the expected
+/// output is rewritten in the source tree so that you can review the diff.</summary>
 public static class Transcript
 {
     private const string Separator = "----";
     private const string Variable = "KV_REWRITE";
 
-    /// <summary>The transcripts in a folder beside the test that asks, as paths relative to that test: short enough
-    /// to be the name of a test case.</summary>
+    /// <summary>Lists the transcripts in a folder next to the calling test. Paths are relative, to keep test case names
+    /// short.</summary>
     public static IEnumerable<string> FilesIn(string folder, [CallerFilePath] string test = "") =>
         Directory.EnumerateFiles(Path.Combine(Path.GetDirectoryName(test)!, folder))
             .Select(file => Path.Combine(folder, Path.GetFileName(file)))
             .Order(StringComparer.Ordinal);
 
-    /// <summary>Plays the transcript at <paramref name="path"/>, relative to the test that asks, and throws
-    /// <see cref="TranscriptMismatchException"/> at the first line that is not as written.</summary>
+    /// <summary>Runs the transcript at <paramref name="path"/>, relative to the calling test. Throws
+    /// <see cref="TranscriptMismatchException"/> at the first line that differs.</summary>
     public static void Check(string path, Func<Command, string> answer, [CallerFilePath] string test = "")
     {
         string file = Path.Combine(Path.GetDirectoryName(test)!, path);

@@ -2,8 +2,8 @@ using System.Text;
 
 namespace Kv.Testing;
 
-/// <summary>A transcript was not answered as it is written. The message shows the first line that differs, with what
-/// led up to it.</summary>
+/// <summary>A transcript's output differs from the expected text. The message shows the first differing line with its
+/// context.</summary>
 public sealed class TranscriptMismatchException(string path, string expected, string actual)
     : Exception(Describe(path, expected, actual))
 {

@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Kv.Grpc.Client;
 
-/// <summary>How long a call may last and how it ended.</summary>
+/// <summary>Tracks the deadline, cancellation and final status of a client call.</summary>
 internal sealed class CallLifetime : IDisposable
 {
     private readonly CancellationTokenSource _source = new();
@@ -13,7 +13,8 @@ internal sealed class CallLifetime : IDisposable
     private readonly bool _throwsCancelled;
     private CallOutcome? _outcome;
 
-    // Who cancelled the source: if not this, then the deadline, whose timer may fire a little before its time.
+    // Tells explicit cancellation from an expired deadline. The clock cannot, because the timer may fire slightly
+    // early.
     private volatile bool _isGivenUp;
 
     public CallLifetime(CallOptions options, bool throwsCancelled, CancellationToken channelClosed)
@@ -34,7 +35,7 @@ internal sealed class CallLifetime : IDisposable
             _source.CancelAfter(remaining);
     }
 
-    /// <summary>Fires when the caller, or the deadline, wants the call to end.</summary>
+    /// <summary>Fires when the caller cancels the call or its deadline expires.</summary>
     public CancellationToken GivenUp => _source.Token;
 
     public bool WaitsForReady { get; }
@@ -49,11 +50,11 @@ internal sealed class CallLifetime : IDisposable
         _source.Cancel();
     }
 
-    /// <summary>Says how the call ended. False if it has ended already, and otherwise.</summary>
+    /// <summary>Records the call's final status. Returns false if the call has already ended.</summary>
     public bool TryEnd(Status status, Metadata trailers) =>
         Interlocked.CompareExchange(ref _outcome, new CallOutcome(status, trailers), null) is null;
 
-    /// <summary>What a failure means, given who wanted what.</summary>
+    /// <summary>Maps an exception to a status, taking cancellation and the deadline into account.</summary>
     public Status Judge(Exception fault)
     {
         if (fault is RpcException { Status: var status })
@@ -75,12 +76,11 @@ internal sealed class CallLifetime : IDisposable
             : thrown;
     }
 
-    /// <summary>Lets go of the timer and of the caller's token, and makes whatever still goes on for the call stop.
-    /// </summary>
+    /// <summary>Releases the timer and the token registrations, and cancels the call's pending operations.</summary>
     public void Dispose()
     {
         _link.Unregister();
         _channelLink.Unregister();
-        _source.Cancel(); // which also stops the timer; there is nothing else to dispose of
+        _source.Cancel(); // also stops the timer, so the source needs no disposal
     }
 }

@@ -5,10 +5,10 @@ using Kv.Grpc.Wire;
 
 namespace Kv.Grpc.Client;
 
-/// <summary>The HTTP request that a call begins with. It is made anew for each server that is tried.</summary>
+/// <summary>Builds the HTTP request of a call. Each server that is tried needs a new request.</summary>
 internal sealed class CallRequest(GrpcChannel channel, string path, string? host, CallOptions options)
 {
-    /// <summary>Metadata by which a caller asks for its messages to be compressed.</summary>
+    /// <summary>The metadata key that a caller sets to have its messages compressed.</summary>
     private const string CompressionRequest = "grpc-internal-encoding-request";
 
     private Metadata? _credentials;
@@ -18,7 +18,7 @@ internal sealed class CallRequest(GrpcChannel channel, string path, string? host
     public bool Compresses { get; } =
         options.Headers?.GetValue(CompressionRequest) == Gzip.Name;
 
-    /// <summary>Asks the credentials, of the channel and of the call, for what they add.</summary>
+    /// <summary>Collects the headers that the channel's and the call's credentials add.</summary>
     public async Task PrepareAsync(CancellationToken cancelled)
     {
         IReadOnlyList<AsyncAuthInterceptor> interceptors = channel.Security.Interceptors;

@@ -7,7 +7,7 @@ using Kv.Grpc.Wire;
 
 namespace Kv.Grpc.Client;
 
-/// <summary>The HTTP response of a call: its messages, one after another, and then how the call ended.</summary>
+/// <summary>Reads the HTTP response of a call: first its messages, then its status.</summary>
 internal sealed class CallResponse : IDisposable
 {
     private readonly HttpResponseMessage _http;
@@ -22,7 +22,7 @@ internal sealed class CallResponse : IDisposable
         _limits = limits;
     }
 
-    /// <summary>Whether the headers already say how the call ended, and nothing follows them.</summary>
+    /// <summary>Whether the headers carry the final status and no body follows.</summary>
     public bool IsTrailersOnly => _body is null;
 
     public Metadata Headers => Read(_http.Headers);
@@ -36,7 +36,7 @@ internal sealed class CallResponse : IDisposable
         }
     }
 
-    /// <exception cref="RpcException">What answered does not speak gRPC.</exception>
+    /// <exception cref="RpcException">The response is not a gRPC response.</exception>
     public static async Task<CallResponse> OpenAsync(
         HttpResponseMessage http,
         int? receiveMaxBytes,
@@ -65,7 +65,7 @@ internal sealed class CallResponse : IDisposable
         return new CallResponse(http, body, limits);
     }
 
-    /// <summary>The next message; false after the last.</summary>
+    /// <summary>Reads the next message. Returns false at the end of the stream.</summary>
     public async ValueTask<(bool IsThere, T? Message)> ReadAsync<T>(
         Marshaller<T> marshaller,
         ReadingContext context,
@@ -96,7 +96,8 @@ internal sealed class CallResponse : IDisposable
         return (false, default);
     }
 
-    /// <summary>Gives up what has not been read. The reader is left alone, as a read may be under way on it.</summary>
+    /// <summary>Discards the unread part of the response. The reader is not completed, because a read may be in
+    /// progress.</summary>
     public void Dispose() => _http.Dispose();
 
     private T Deserialize<T>(Marshaller<T> marshaller, ReadingContext context, in MessageFrame frame)

@@ -5,15 +5,15 @@ using Kv.Grpc.Tls;
 
 namespace Kv.Grpc.Client;
 
-/// <summary>What credentials come to: which certificates to trust and to present, and what to add to each
-/// call.</summary>
+/// <summary>The settings derived from a channel's credentials: trusted CAs, the client certificate and per-call
+/// headers.</summary>
 internal sealed class ChannelSecurity
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     private SslClientAuthenticationOptions? _tls;
 
-    /// <summary>Run before each call, to add to its headers.</summary>
+    /// <summary>Interceptors that add headers before each call.</summary>
     public IReadOnlyList<AsyncAuthInterceptor> Interceptors { get; private set; } = [];
 
     public static ChannelSecurity Of(ChannelCredentials? credentials)
@@ -68,7 +68,7 @@ internal sealed class ChannelSecurity
         };
     }
 
-    // With all certificates of the file: the server may know only who issued the last.
+    // Send the whole chain: the server may trust only the issuer of the last certificate.
     private static SslStreamCertificateContext ContextOf(KeyCertificatePair own)
     {
         var certificates = new X509Certificate2Collection();

@@ -5,8 +5,8 @@ using Kv.Grpc.Wire;
 
 namespace Kv.Grpc.Client;
 
-/// <summary>One call from its first header to its status. Whatever ends it, be it the server, the connection, the
-/// deadline or the caller, the first to do so decides the status, and everything that waits fails with that.</summary>
+/// <summary>The client side of one call. The server, the connection, the deadline or the caller can end it. The first
+/// of them sets the status, and all pending operations fail with that status.</summary>
 internal sealed class ClientCall<TRequest, TResponse> : IAsyncStreamReader<TResponse>, IDisposable
     where TRequest : class
     where TResponse : class
@@ -59,7 +59,7 @@ internal sealed class ClientCall<TRequest, TResponse> : IAsyncStreamReader<TResp
         compresses && _request.Compresses,
         _channel.Options.MaxSendMessageSize);
 
-    /// <summary>The one message of a call whose server sends one.</summary>
+    /// <summary>Reads the response of a call that must have exactly one.</summary>
     public async Task<TResponse> ReadOnlyAsync()
     {
         (bool isThere, TResponse? message) = await ReadAsync(CancellationToken.None);
@@ -72,7 +72,8 @@ internal sealed class ClientCall<TRequest, TResponse> : IAsyncStreamReader<TResp
 
         if (message is null)
         {
-            // The call ended well and yet without an answer; the status it ended with cannot say so any more.
+            // The server sent OK without a message. The OK status is already recorded, so only the exception reports
+            // the error.
             throw new RpcException(
                 new Status(StatusCode.Internal, "cardinality violation: received no response message"),
                 Trailers);
@@ -87,8 +88,8 @@ internal sealed class ClientCall<TRequest, TResponse> : IAsyncStreamReader<TResp
         return isThere;
     }
 
-    /// <summary>Why a message could not be sent. It does not end the call: a server that ends it early may stop the
-    /// sending side first, and its status is then still to be read.</summary>
+    /// <summary>Returns the exception for a failed write, without ending the call. A server that ends a call early may
+    /// close the request stream first, and its status must remain readable.</summary>
     public Exception FailedWrite(Exception fault) => _lifetime.Outcome switch
     {
         null => new RpcException(_lifetime.Judge(fault)),
@@ -107,7 +108,7 @@ internal sealed class ClientCall<TRequest, TResponse> : IAsyncStreamReader<TResp
     {
         _response = SendAsync(content);
 
-        // Nobody need look at these if the call fails: the same failure is found where the caller does look.
+        // Mark these tasks' exceptions as observed. The caller gets the same error from the operation that it awaits.
         _response.ContinueWith(static task => _ = task.Exception, TaskScheduler.Default);
         _headers.Task.ContinueWith(static task => _ = task.Exception, TaskScheduler.Default);
     }
@@ -132,7 +133,7 @@ internal sealed class ClientCall<TRequest, TResponse> : IAsyncStreamReader<TResp
                 given);
             Volatile.Write(ref _opened, response);
             Interlocked.MemoryBarrier();
-            given.ThrowIfCancellationRequested(); // or else Close has not seen it and will not dispose of it
+            given.ThrowIfCancellationRequested(); // Close may have run too early to dispose of the response
             _headers.TrySetResult(response.Headers);
             return response;
         }

@@ -4,8 +4,8 @@ using Kv.Grpc.Wire;
 
 namespace Kv.Grpc.Client;
 
-/// <summary>A message ready to be sent, prefix and all. The serializer says first how long the message is, so it
-/// usually fits the buffer that is made for it.</summary>
+/// <summary>Serializes a request message with its gRPC prefix. The serializer usually announces the length first, so
+/// the buffer rarely has to grow.</summary>
 internal sealed class ClientFrame : SerializationContext
 {
     private const int UnknownLength = 256;
@@ -57,7 +57,7 @@ internal sealed class ClientFrame : SerializationContext
             return frame;
         }
 
-        // The buffer is ours alone, so the prefix may be filled in where it lies.
+        // The buffer is not shared, so the prefix can be written in place.
         Memory<byte> written = System.Runtime.InteropServices.MemoryMarshal.AsMemory(buffer.WrittenMemory);
         MessageFrame.WritePrefix(written.Span, isCompressed: false, (uint)length);
         return written;

@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Kv.Grpc.Client;
 
-/// <summary>Where a caller puts the messages of a call that sends many.</summary>
+/// <summary>Writes the request messages of a client-streaming or duplex call.</summary>
 internal sealed class ClientRequestStream<TRequest, TResponse>(
     ClientCall<TRequest, TResponse> call,
     StreamingContent content) : IClientStreamWriter<TRequest>

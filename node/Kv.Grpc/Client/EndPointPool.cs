@@ -2,15 +2,15 @@ using System.Diagnostics;
 
 namespace Kv.Grpc.Client;
 
-/// <summary>The servers of a channel, taken in turn. One that could not be reached is passed over for a while, longer
-/// each time, unless there is no other. A call moves on to the next server only if no byte of it can have been acted
-/// on.</summary>
+/// <summary>Selects a channel's servers round-robin. An unreachable server is skipped with growing backoff, unless
+/// there is no other. A call fails over to the next server only if the previous one cannot have processed any of it.
+/// </summary>
 internal sealed class EndPointPool(IReadOnlyList<Uri> addresses, HttpMessageInvoker http)
 {
     private readonly EndPoint[] _endPoints = [.. addresses.Select(address => new EndPoint(address))];
     private int _turn = -1;
 
-    /// <param name="waitForReady">Whether to go on trying, until cancelled, while no server can be reached.</param>
+    /// <param name="waitForReady">Whether to retry until cancelled while no server is reachable.</param>
     public async Task<HttpResponseMessage> SendAsync(
         Func<Uri, HttpRequestMessage> make,
         string path,

@@ -3,8 +3,8 @@ using Kv.Grpc.Client;
 
 namespace Grpc.Net.Client;
 
-/// <summary>Connections to a server, or to any of several that answer alike: calls go to them in turn, past those that
-/// cannot be reached. Connections are made when calls need them and are shared by all clients of the channel.</summary>
+/// <summary>A channel to one server or to several equivalent servers. Calls are distributed round-robin and skip
+/// unreachable servers. Connections are opened on demand and shared by all clients of the channel.</summary>
 public sealed class GrpcChannel : ChannelBase, IDisposable
 {
     private readonly HttpMessageInvoker _http;
@@ -21,7 +21,7 @@ public sealed class GrpcChannel : ChannelBase, IDisposable
         EndPoints = new EndPointPool(addresses, _http);
     }
 
-    /// <summary>Fires when the channel is disposed of, and ends the calls under way.</summary>
+    /// <summary>Fires when the channel is disposed, which cancels the calls in flight.</summary>
     internal CancellationToken Closed => _closed.Token;
 
     internal GrpcChannelOptions Options { get; }
@@ -44,7 +44,8 @@ public sealed class GrpcChannel : ChannelBase, IDisposable
         return new GrpcChannel([address], channelOptions);
     }
 
-    /// <summary>A channel to several servers. Not of gRPC for .NET's shape, which wants a resolver for this.</summary>
+    /// <summary>Creates a channel to several servers. gRPC for .NET has no such method; it requires a resolver.
+    /// </summary>
     public static GrpcChannel ForAddresses(IEnumerable<string> addresses, GrpcChannelOptions? channelOptions = null)
     {
         Uri[] given = [.. addresses.Select(address => new Uri(address))];
@@ -59,7 +60,7 @@ public sealed class GrpcChannel : ChannelBase, IDisposable
     {
         if (_closed.IsCancellationRequested)
             return;
-        _closed.Cancel(); // and never disposed of: calls still ask for its token
+        _closed.Cancel(); // never disposed: calls still read its token
         _http.Dispose();
     }
 

@@ -6,7 +6,7 @@ internal static class GrpcMediaType
 {
     private const string Name = "application/grpc";
 
-    /// <summary>One for all requests; nothing changes it.</summary>
+    /// <summary>Shared by all requests; must not be modified.</summary>
     public static readonly MediaTypeHeaderValue Value = new(Name);
 
     public static bool Is(MediaTypeHeaderValue? type) =>

@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Kv.Grpc.Client;
 
-/// <summary>What failures of HTTP mean for a call.</summary>
+/// <summary>Maps HTTP errors to gRPC statuses.</summary>
 internal static class HttpFault
 {
     private const long RefusedStream = 0x7;
@@ -11,7 +11,7 @@ internal static class HttpFault
     private const long EnhanceYourCalm = 0xb;
     private const long InadequateSecurity = 0xc;
 
-    /// <summary>Whether the server cannot have begun to act on the call.</summary>
+    /// <summary>Whether the call failed before the server could start processing it.</summary>
     public static bool IsBeforeSending(HttpRequestException fault) =>
         fault.HttpRequestError is HttpRequestError.ConnectionError
             or HttpRequestError.NameResolutionError
@@ -34,7 +34,8 @@ internal static class HttpFault
         return new Status(code, Describe(fault), fault);
     }
 
-    /// <summary>The status that stands for an answer that is not gRPC's, of the table in the specification.</summary>
+    /// <summary>Maps the HTTP status of a non-gRPC response to a gRPC status, using the table in the gRPC
+    /// specification.</summary>
     public static Status ToStatus(HttpStatusCode http)
     {
         StatusCode code = http switch

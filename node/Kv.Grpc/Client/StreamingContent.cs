@@ -2,8 +2,8 @@ using System.Net;
 
 namespace Kv.Grpc.Client;
 
-/// <summary>The body of a call that sends many messages: HTTP hands over its stream, and has the body when the caller
-/// says that there is no more.</summary>
+/// <summary>The body of a call that streams requests. It exposes the HTTP request stream and keeps it open until the
+/// caller completes the stream.</summary>
 internal sealed class StreamingContent : HttpContent
 {
     private readonly TaskCompletionSource<Stream> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -11,13 +11,13 @@ internal sealed class StreamingContent : HttpContent
 
     public StreamingContent() => Headers.ContentType = GrpcMediaType.Value;
 
-    /// <summary>Where to write messages, once there is a connection.</summary>
+    /// <summary>The request stream, available once a connection is open.</summary>
     public Task<Stream> Opened => _opened.Task;
 
     public void Complete() => _completed.TrySetResult();
 
-    /// <summary>The call has ended: whoever waits to write waits no more, and the body ends without an end, so that the
-    /// server does not take it for whole.</summary>
+    /// <summary>Cancels pending writers and aborts the body, so that the server does not treat the request as complete.
+    /// </summary>
     public void Abandon()
     {
         _opened.TrySetCanceled();
@@ -32,7 +32,7 @@ internal sealed class StreamingContent : HttpContent
         TransportContext? context,
         CancellationToken cancellationToken)
     {
-        // The headers must not wait for a first message, which the caller may send only when the server has answered.
+        // Send the headers now: the caller may wait for the server's response before it sends its first message.
         await stream.FlushAsync(cancellationToken);
         _opened.TrySetResult(stream);
         await _completed.Task.WaitAsync(cancellationToken);

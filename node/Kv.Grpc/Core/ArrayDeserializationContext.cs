@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Grpc.Core;
 
-/// <summary>Hands out a message that lies in an array.</summary>
+/// <summary>Provides a serialized message from a byte array.</summary>
 internal sealed class ArrayDeserializationContext(byte[] payload) : DeserializationContext
 {
     public override int PayloadLength => payload.Length;

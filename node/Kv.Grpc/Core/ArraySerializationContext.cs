@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Grpc.Core;
 
-/// <summary>Collects a message into an array of its own.</summary>
+/// <summary>Serializes a message into a new byte array.</summary>
 internal sealed class ArraySerializationContext : SerializationContext
 {
     private ArrayBufferWriter<byte>? _writer;

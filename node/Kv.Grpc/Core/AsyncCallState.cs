@@ -1,7 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>The part that all kinds of calls have in common: four functions, with or without a state to pass to
-/// them.</summary>
+/// <summary>The four callbacks that all call types share, with an optional state argument.</summary>
 internal readonly struct AsyncCallState
 {
     private readonly object? _state;

@@ -2,7 +2,8 @@ using System.Runtime.CompilerServices;
 
 namespace Grpc.Core;
 
-/// <summary>A call of many requests and one answer. Await it for the answer; disposing of it gives it up.</summary>
+/// <summary>A call with many requests and one response. Await it to get the response; dispose it to cancel it.
+/// </summary>
 public sealed class AsyncClientStreamingCall<TRequest, TResponse> : IDisposable
 {
     private readonly AsyncCallState _call;

@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>A call in which both sides send as they like. Disposing of it gives it up.</summary>
+/// <summary>A call in which both sides stream messages. Dispose it to cancel it.</summary>
 public sealed class AsyncDuplexStreamingCall<TRequest, TResponse> : IDisposable
 {
     private readonly AsyncCallState _call;

@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>A call of one request and many answers. Disposing of it gives it up.</summary>
+/// <summary>A call with one request and many responses. Dispose it to cancel it.</summary>
 public sealed class AsyncServerStreamingCall<TResponse> : IDisposable
 {
     private readonly AsyncCallState _call;

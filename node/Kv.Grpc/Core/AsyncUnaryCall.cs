@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Grpc.Core;
 
-/// <summary>A call of one request and one answer. Await it for the answer; disposing of it gives it up.</summary>
+/// <summary>A call with one request and one response. Await it to get the response; dispose it to cancel it.</summary>
 public sealed class AsyncUnaryCall<TResponse> : IDisposable
 {
     private readonly AsyncCallState _call;

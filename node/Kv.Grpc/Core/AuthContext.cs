@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>What the transport has proved about the peer: the names its certificate bears.</summary>
+/// <summary>The peer's authenticated identity: the names in its TLS certificate.</summary>
 public class AuthContext(string? peerIdentityPropertyName, Dictionary<string, List<AuthProperty>> properties)
 {
     public string? PeerIdentityPropertyName { get; } = peerIdentityPropertyName;

@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>Adds to the headers of a call whatever proves who makes it.</summary>
+/// <summary>Adds authentication headers to a call.</summary>
 public delegate Task AsyncAuthInterceptor(AuthInterceptorContext context, Metadata metadata);
 
 public class AuthInterceptorContext(string serviceUrl, string methodName, CancellationToken cancellationToken)
@@ -41,7 +41,7 @@ public abstract class CallCredentials
     }
 }
 
-/// <summary>Is told what a <see cref="CallCredentials"/> consists of; for who implements a channel.</summary>
+/// <summary>A visitor through which a channel implementation reads a <see cref="CallCredentials"/>.</summary>
 public abstract class CallCredentialsConfiguratorBase
 {
     public abstract void SetCompositeCredentials(object? state, IReadOnlyList<CallCredentials> credentials);

@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>Makes calls. Generated clients reduce all they do to these five.</summary>
+/// <summary>Starts calls. Generated clients make every call through one of these five methods.</summary>
 public abstract class CallInvoker
 {
     public abstract TResponse BlockingUnaryCall<TRequest, TResponse>(

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Grpc.Core;
 
-/// <summary>What a client asks of one call: headers to send, a deadline, a way to give it up.</summary>
+/// <summary>The client's options for one call, such as headers, deadline and cancellation token.</summary>
 [SuppressMessage("Design", "CA1068:CancellationToken parameters must come last",
     Justification = "The public shape of gRPC for .NET.")]
 public readonly struct CallOptions(

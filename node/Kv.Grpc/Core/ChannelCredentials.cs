@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>How a channel's connections are secured, and what each of its calls adds to prove its maker.</summary>
+/// <summary>A channel's transport security, and optionally credentials for each of its calls.</summary>
 public abstract class ChannelCredentials
 {
     public static ChannelCredentials Insecure { get; } = new InsecureCredentials();
@@ -45,7 +45,7 @@ public abstract class ChannelCredentials
     }
 }
 
-/// <summary>Is told what a <see cref="ChannelCredentials"/> consists of; for who implements a channel.</summary>
+/// <summary>A visitor through which a channel implementation reads a <see cref="ChannelCredentials"/>.</summary>
 public abstract class ChannelCredentialsConfiguratorBase
 {
     public abstract void SetInsecureCredentials(object? state);

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Grpc.Core;
 
-/// <summary>What generated clients inherit.</summary>
+/// <summary>The base class of generated clients.</summary>
 public abstract class ClientBase<T> : ClientBase
     where T : ClientBase<T>
 {
@@ -25,7 +25,7 @@ public abstract class ClientBase<T> : ClientBase
     {
     }
 
-    /// <summary>The same client for another host name on the same channel.</summary>
+    /// <summary>Returns a client that uses the same channel with another host name.</summary>
     public T WithHost(string host) => NewInstance(new ClientBaseConfiguration(CallInvoker, host));
 
     protected abstract T NewInstance(ClientBaseConfiguration configuration);

@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>Stands for a call that another call is made on behalf of. Nothing is propagated by it here.</summary>
+/// <summary>Represents the parent of a call. This implementation propagates nothing from the parent.</summary>
 public abstract class ContextPropagationToken
 {
     internal ContextPropagationToken()

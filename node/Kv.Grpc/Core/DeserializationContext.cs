@@ -2,8 +2,8 @@ using System.Buffers;
 
 namespace Grpc.Core;
 
-/// <summary>Where a marshaller finds a message. The sequence is the receive buffer itself, valid only during the call
-/// of the deserializer.</summary>
+/// <summary>Provides a serialized message to a marshaller. The sequence is the receive buffer itself and is valid only
+/// until the deserializer returns.</summary>
 public abstract class DeserializationContext
 {
     public abstract int PayloadLength { get; }

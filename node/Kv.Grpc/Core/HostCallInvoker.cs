@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>Makes the calls of another invoker with one host name.</summary>
+/// <summary>Wraps an invoker and gives its calls a default host name.</summary>
 internal sealed class HostCallInvoker(CallInvoker inner, string hostName) : CallInvoker
 {
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(

@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>How messages of one type become bytes and back.</summary>
+/// <summary>Serializes and deserializes messages of one type.</summary>
 public class Marshaller<T>
 {
     public Marshaller(Func<T, byte[]> serializer, Func<byte[], T> deserializer)

@@ -4,8 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Grpc.Core;
 
-/// <summary>Headers or trailers of a call, in order. A name may occur more than once; names are kept in lower case.
-/// Values of names that end in <c>-bin</c> are bytes and travel in base64.</summary>
+/// <summary>The headers or trailers of a call, in order. Keys are stored in lower case and may repeat. Keys that end in
+/// <c>-bin</c> have binary values, which are sent as base64.</summary>
 [SuppressMessage("Naming", "CA1710:Identifiers should have correct suffix", Justification = "gRPC for .NET's name.")]
 public sealed class Metadata : IList<Metadata.Entry>
 {
@@ -31,7 +31,7 @@ public sealed class Metadata : IList<Metadata.Entry>
         }
     }
 
-    /// <summary>The last entry of the name, or null.</summary>
+    /// <summary>Returns the last entry with the key, or null.</summary>
     public Entry? Get(string key)
     {
         for (int index = _entries.Count - 1; index >= 0; index--)

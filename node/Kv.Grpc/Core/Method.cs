@@ -19,7 +19,7 @@ public interface IMethod
     string FullName { get; }
 }
 
-/// <summary>A method of a service: its names, its kind, and how its messages become bytes.</summary>
+/// <summary>Describes a method of a service: its name, call type and marshallers.</summary>
 public class Method<TRequest, TResponse> : IMethod
 {
     public Method(

@@ -2,7 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Grpc.Core;
 
-/// <summary>A call that ended with another status than OK. A server throws it to end a call so.</summary>
+/// <summary>Reports that a call ended with a status other than OK. A handler throws it to return that status.
+/// </summary>
 [SuppressMessage("Design", "CA1032:Implement standard exception constructors",
     Justification = "The public shape of gRPC for .NET: an RpcException always has a status.")]
 public class RpcException : Exception

@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Grpc.Core;
 
-/// <summary>Where a marshaller puts a message: either all at once, or the length first and then the bytes.</summary>
+/// <summary>Receives a serialized message from a marshaller, either as an array or through a buffer writer.</summary>
 public abstract class SerializationContext
 {
     public abstract void Complete(byte[] payload);

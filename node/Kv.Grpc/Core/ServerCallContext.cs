@@ -1,7 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>What a method of a service may know of the call it answers, and how it sends headers, trailers and
-/// a status.</summary>
+/// <summary>Gives a handler the details of its call, and lets it send headers, trailers and a status.</summary>
 public abstract class ServerCallContext
 {
     private Dictionary<object, object>? _userState;
@@ -16,7 +15,7 @@ public abstract class ServerCallContext
 
     public Metadata RequestHeaders => RequestHeadersCore;
 
-    /// <summary>Fires when the client gives the call up, its connection ends, or its deadline passes.</summary>
+    /// <summary>Fires when the client cancels the call, the connection closes or the deadline expires.</summary>
     public CancellationToken CancellationToken => CancellationTokenCore;
 
     public Metadata ResponseTrailers => ResponseTrailersCore;
@@ -59,7 +58,7 @@ public abstract class ServerCallContext
 
     protected virtual IDictionary<object, object> UserStateCore => _userState ??= [];
 
-    /// <summary>Sends headers at once, before the first message; may be called once.</summary>
+    /// <summary>Sends the headers without waiting for the first message. May be called only once.</summary>
     public Task WriteResponseHeadersAsync(Metadata responseHeaders) => WriteResponseHeadersAsyncCore(responseHeaders);
 
     public ContextPropagationToken CreatePropagationToken(ContextPropagationOptions? options = null) =>

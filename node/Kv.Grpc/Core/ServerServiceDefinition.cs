@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>The methods of a service together with what answers them, to be added to a server.</summary>
+/// <summary>The methods of a service and their handlers, ready to be added to a server.</summary>
 public class ServerServiceDefinition
 {
     private readonly IReadOnlyList<Action<ServiceBinderBase>> _additions;

@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>Is told each method of a service, by the generated <c>BindService(binder, implementation)</c>.</summary>
+/// <summary>Receives each method of a service from the generated <c>BindService(binder, implementation)</c>.</summary>
 public abstract class ServiceBinderBase
 {
     public abstract void AddMethod<TRequest, TResponse>(

@@ -16,8 +16,8 @@ public sealed class KeyCertificatePair(string certificateChain, string privateKe
     public string PrivateKey { get; } = privateKey;
 }
 
-/// <summary>TLS: which roots to trust (those of the system if null) and which certificate to present. All
-/// PEM.</summary>
+/// <summary>TLS credentials in PEM format: the trusted roots (the system's if null) and the client certificate.
+/// </summary>
 public sealed class SslCredentials(
     string? rootCertificates,
     KeyCertificatePair? keyCertificatePair,

@@ -1,7 +1,7 @@
 namespace Grpc.Core;
 
-/// <summary>The outcome of a call: a code, a text for people, and on the client, if the call failed here, the
-/// exception it failed with (which never travels).</summary>
+/// <summary>The outcome of a call: a code and a message. If the call failed on the client, it also holds the exception,
+/// which is never sent over the wire.</summary>
 public readonly struct Status : IEquatable<Status>
 {
     public static readonly Status DefaultSuccess = new(StatusCode.OK, "");

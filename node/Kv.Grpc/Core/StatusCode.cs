@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>How a call ended; the numbers travel as <c>grpc-status</c>.</summary>
+/// <summary>gRPC status codes. The numeric value is sent in <c>grpc-status</c>.</summary>
 public enum StatusCode
 {
     OK = 0,

@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>Messages that arrive, read one after another by one reader.</summary>
+/// <summary>Reads incoming messages. Only one read may be pending at a time.</summary>
 public interface IAsyncStreamReader<out T>
 {
     T Current { get; }
@@ -8,8 +8,8 @@ public interface IAsyncStreamReader<out T>
     Task<bool> MoveNext(CancellationToken cancellationToken);
 }
 
-/// <summary>Messages that leave. One write at a time: the next may begin when the last has ended, and it ends when
-/// there is room for more, so a slow reader holds back its writer.</summary>
+/// <summary>Writes outgoing messages. Only one write may be pending at a time. A write completes when there is buffer
+/// space for more, so a slow reader slows the writer down.</summary>
 public interface IAsyncStreamWriter<in T>
 {
     WriteOptions? WriteOptions { get; set; }
@@ -23,7 +23,7 @@ public interface IAsyncStreamWriter<in T>
 
 public interface IClientStreamWriter<in T> : IAsyncStreamWriter<T>
 {
-    /// <summary>Says that no more messages will come from this side.</summary>
+    /// <summary>Closes the request stream.</summary>
     Task CompleteAsync();
 }
 

@@ -1,6 +1,6 @@
 namespace Grpc.Core;
 
-/// <summary>Stands in clients that were made without a channel, as test doubles are.</summary>
+/// <summary>The invoker of clients that were created without a channel, such as test doubles.</summary>
 internal sealed class UnimplementedCallInvoker : CallInvoker
 {
     public static readonly UnimplementedCallInvoker Instance = new();

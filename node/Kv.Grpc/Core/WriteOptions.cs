@@ -6,10 +6,10 @@ namespace Grpc.Core;
 [SuppressMessage("Design", "CA1008:Enums should have zero value", Justification = "The public shape of gRPC for .NET.")]
 public enum WriteFlags
 {
-    /// <summary>The write may wait for the next to leave with it.</summary>
+    /// <summary>The message may be buffered and sent with the next one.</summary>
     BufferHint = 0x1,
 
-    /// <summary>The message is sent as it is although the call compresses.</summary>
+    /// <summary>The message is sent uncompressed, even if the call uses compression.</summary>
     NoCompress = 0x2,
 }
 

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>Headers or trailers in the form in which nghttp2 takes them. It copies them, so that the same memory serves
-/// one message after another; and most messages of a connection say the same, which is then here already.</summary>
+/// <summary>Headers or trailers in nghttp2's native layout. nghttp2 copies them, so the memory is reused for every
+/// response. Most responses on a connection have the same headers, which then need not be written again.</summary>
 internal sealed unsafe class FieldBlock : IDisposable
 {
     private const int FieldsAtFirst = 16;
@@ -28,7 +28,7 @@ internal sealed unsafe class FieldBlock : IDisposable
 
     public Nghttp2.Field* Fields => _fields;
 
-    /// <param name="status">The status to begin with; 0 for trailers.</param>
+    /// <param name="status">The HTTP status, which becomes the first field; 0 for trailers.</param>
     public void Set(int status, HeaderList headers)
     {
         if (IsSet(status, headers.Entries))

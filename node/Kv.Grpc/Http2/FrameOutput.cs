@@ -2,15 +2,15 @@ using System.IO.Pipelines;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>Gathers frames in the memory of a connection's transport, which is told of them once and not for each of
-/// their parts.</summary>
+/// <summary>Writes frames into the transport's buffer, and advances the writer once per buffer instead of once per
+/// write.</summary>
 internal sealed class FrameOutput
 {
     private PipeWriter? _transport;
     private Memory<byte> _room;
     private int _used;
 
-    /// <summary>Bytes since <see cref="Begin"/>.</summary>
+    /// <summary>Bytes written since <see cref="Begin"/>.</summary>
     public int Written { get; private set; }
 
     public void Begin(PipeWriter transport)
@@ -39,7 +39,7 @@ internal sealed class FrameOutput
         }
     }
 
-    /// <summary>The transport has all that was written; it is to be flushed.</summary>
+    /// <summary>Commits the written bytes to the transport. The caller must then flush it.</summary>
     public void End()
     {
         if (_used > 0)

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>The headers or trailers of one message, in the order in which they came. There are few, so that a name is
-/// found soonest by looking at each. Used for one message after another it allocates nothing.</summary>
+/// <summary>The headers or trailers of one request or response, in order. There are few, so a linear search is fastest.
+/// A reused list does not allocate.</summary>
 internal sealed class HeaderList : IHeaderDictionary
 {
     private const string ContentLengthName = "content-length";
@@ -31,7 +31,7 @@ internal sealed class HeaderList : IHeaderDictionary
         set => this[ContentLengthName] = value?.ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Empty if there is none of that name; setting it so removes it.</summary>
+    /// <summary>Returns an empty value for a missing header. Setting an empty value removes the header.</summary>
     public StringValues this[string key]
     {
         get => IndexOf(key) is >= 0 and var at ? _entries[at].Value : StringValues.Empty;
@@ -47,7 +47,7 @@ internal sealed class HeaderList : IHeaderDictionary
         }
     }
 
-    /// <summary>Adds a value to those that the name has already.</summary>
+    /// <summary>Appends a value to a header, keeping its existing values.</summary>
     public void AddValue(string name, string value)
     {
         int at = IndexOf(name);

@@ -10,21 +10,21 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>Serves the calls of one connection. What concerns the connection as a whole (its bytes, frames and
-/// windows) is the lane's: whichever thread has something for it works there unless another does, who then takes that
-/// too. Nobody ever waits for the lane. The calls themselves run beside it.
+/// <summary>Serves the calls of one HTTP/2 connection. Connection-wide state (bytes, frames and flow-control windows)
+/// belongs to the I/O loop. The loop has no dedicated thread: any thread with work for it runs it. If the loop is
+/// already running, the running thread takes over that work, so no thread blocks. Handlers run outside the loop.
 /// <code>
-///   bytes ──► lane: frames ──► begun calls ──► answered at once, by the thread that brought them
-///   bytes ◄── lane: frames ◄── signals     ◄── or later, by any other
+///   bytes ──► I/O loop: frames ──► new calls ──► answered synchronously by the same thread
+///   bytes ◄── I/O loop: frames ◄── signals   ◄── or later by any other thread
 /// </code>
-/// So a read that brings ten requests is answered by one write, without another thread.</summary>
+/// Ten requests that arrive in one read can thus be answered in one write, without a thread switch.</summary>
 [SuppressMessage("Reliability", "CA2012:Use ValueTasks correctly",
     Justification = "An awaiter that is kept is asked once, after it has said that it is done.")]
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable",
     Justification = "The connection ends itself, and its session with it.")]
 internal sealed class Http2Connection : IThreadPoolWorkItem
 {
-    // As much as the sockets' transport takes before it asks to wait.
+    // The socket transport buffers this many bytes before it pauses the writer.
     private const int UnflushedMax = 64 * 1024;
 
     private readonly ConnectionContext _connection;
@@ -41,7 +41,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     private int _turnsWanted;
     private int _isQueued;
 
-    // The lane's.
+    // State of the I/O loop.
     private ValueTaskAwaiter<ReadResult> _reading;
     private volatile bool _isInputHere;
     private volatile bool _isFlushed = true;
@@ -77,15 +77,15 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
 
     public PipeOptions ResponseOptions { get; }
 
-    /// <summary>Completes when nothing of the connection is left.</summary>
+    /// <summary>Completes when the connection is closed and its resources are released.</summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>When its client was last heard, in milliseconds of <see cref="Environment.TickCount64"/>.</summary>
+    /// <summary>When data last arrived from the client, as a value of <see cref="Environment.TickCount64"/>.</summary>
     public long HeardAt { get; private set; } = Environment.TickCount64;
 
     public void Start() => Work();
 
-    /// <summary>Tells the client to go elsewhere; the connection ends after the calls under way.</summary>
+    /// <summary>Sends GOAWAY. The connection closes when its calls in flight have finished.</summary>
     public void Leave()
     {
         _isLeaving = true;
@@ -108,8 +108,8 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
 
     public void Abort() => _connection.Abort();
 
-    /// <summary>Reads on where <see cref="Backpressure"/> has kept it from that for a while. Calls of which none ends
-    /// may wait for what is not read.</summary>
+    /// <summary>Resumes reading after <see cref="Backpressure"/> has paused it for a while. This avoids a deadlock if
+    /// the calls in flight are waiting for unread data.</summary>
     public void ReadOn()
     {
         if (!_isHeldBack)
@@ -118,25 +118,26 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         Wake();
     }
 
-    /// <summary>Tells the lane what a stream's application wants. Any thread's.</summary>
+    /// <summary>Passes a stream's signals from the application to the I/O loop. Thread-safe.</summary>
     public void Signal(Http2Stream stream, StreamSignals signals)
     {
         Raise(stream, signals);
         Wake();
     }
 
-    /// <summary>Puts a call in line again that has waited; <see cref="Wake"/> is to follow. Any thread's.</summary>
+    /// <summary>Queues a call again after it has waited. The caller must then call <see cref="Wake"/>. Thread-safe.
+    /// </summary>
     public void Queue(Http2Stream stream) => _begun.Enqueue(stream);
 
-    /// <summary>Has a thread of the pool look for what is to be done. What comes before it does is done in one
-    /// go.</summary>
+    /// <summary>Schedules the connection's work on the thread pool. All work that arrives before it runs is handled in
+    /// one batch.</summary>
     public void Wake()
     {
         if (Interlocked.Exchange(ref _isQueued, 1) == 0)
             ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
-    /// <summary>The application has answered, later than at once.</summary>
+    /// <summary>Called when a handler completes asynchronously.</summary>
     public void OnAnswered(Http2Stream stream, GrpcCall call, Task answering)
     {
         End(stream, call, answering);
@@ -198,7 +199,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         {
             if (!isHelped && !_begun.IsEmpty)
             {
-                Wake(); // the first may take long, and the others should not wait for it
+                Wake(); // this call may be slow, so let another thread run the rest
                 isHelped = true;
             }
 
@@ -244,7 +245,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         Raise(stream, StreamSignals.HasEnded);
     }
 
-    // Whoever makes the count leave zero has the lane until it is zero again.
+    // The thread that raises the count from zero runs the I/O loop until the count is zero again.
     private void TakeTurns()
     {
         if (Interlocked.Increment(ref _turnsWanted) != 1)
@@ -282,7 +283,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException)
         {
-            Close(); // the client has gone: reading and flushing may say so at once
+            Close(); // the client disconnected
         }
         catch (Exception fault)
         {

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>Serves the connections of ports that speak HTTP/2.</summary>
+/// <summary>Accepts and serves HTTP/2 connections.</summary>
 internal sealed class Http2Server(CallApplication application, GrpcServerOptions options) : IDisposable
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
@@ -21,7 +21,7 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
         _accepting.Add(AcceptAsync(port));
     }
 
-    /// <summary>To be called when the ports take no more connections.</summary>
+    /// <summary>Closes all connections gracefully. The ports must have stopped accepting connections.</summary>
     public async Task StopAsync(CancellationToken impatient)
     {
         await Task.WhenAll(_accepting);
@@ -59,7 +59,7 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
         _connections.TryRemove(connection, out _);
     }
 
-    // The value is when the connection was asked whether it lives; 0 if it was not since it was last heard.
+    // Each connection maps to the time of its unanswered keepalive ping, or to 0 if there is none.
     private void LookForSilence()
     {
         long now = Environment.TickCount64;

@@ -5,16 +5,16 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>One connection's HTTP/2: between its bytes and its streams stands a session of nghttp2. All of it belongs
-/// to the lane of the connection: one thread at a time.</summary>
+/// <summary>Wraps the nghttp2 session of one connection, which translates between bytes and streams. Not thread-safe:
+/// only the connection's I/O loop may use it.</summary>
 internal sealed unsafe class Http2Session : IDisposable
 {
     private const int HeaderCountMax = 100;
-    private const int FieldOverheadBytes = 32; // RFC 9113, 6.5.2: what a header counts besides its letters
+    private const int FieldOverheadBytes = 32; // RFC 9113, 6.5.2: added to the size of each header
     private const int IdleStreamsMax = 2 * Backpressure.CallsFree;
 
-    // As many as a busy client may well give up when their deadlines pass. What each has begun is bounded by
-    // CallBudget, so that there is no harm in them; by default nghttp2 takes 33 a second.
+    // A busy client may reset this many streams when its deadlines expire. That is harmless, because CallBudget bounds
+    // the work that they started. nghttp2's default is 33 per second.
     private const ulong ResetsPerSecondMax = 20_000;
 
     private static readonly nint Options = MakeOptions();
@@ -31,14 +31,15 @@ internal sealed unsafe class Http2Session : IDisposable
     private readonly GCHandle _self;
     private nint _session;
 
-    /// <summary>The stream whose headers came last: what comes next is mostly its own.</summary>
+    /// <summary>The stream whose headers arrived last. It is cached because the next frame usually belongs to it.
+    /// </summary>
     private Http2Stream? _current;
     private bool _areHeadersRead;
 
     private int _writtenMax;
     private ReadOnlySequence<byte> _body;
 
-    /// <summary>Bytes of requests that may be sent again, by any stream.</summary>
+    /// <summary>Flow-control credit not yet returned to the connection's window, in bytes.</summary>
     private int _owed;
 
     public Http2Session(Http2Connection connection, GrpcServerOptions options)
@@ -57,18 +58,18 @@ internal sealed unsafe class Http2Session : IDisposable
         Nghttp2.Check(Nghttp2.SetWindow(_session, 0, 0, options.ConnectionWindowBytes));
     }
 
-    /// <summary>Streams whose request has begun to come with the last bytes, in order.</summary>
+    /// <summary>The streams that the latest input opened, in order.</summary>
     public List<Http2Stream> Begun { get; } = [];
 
-    /// <summary>Whether nothing is left to be said or heard.</summary>
+    /// <summary>Whether the session has nothing more to read or write.</summary>
     public bool IsOver => Nghttp2.WantsRead(_session) == 0 && Nghttp2.WantsWrite(_session) == 0;
 
-    /// <summary>What went wrong here, if anything did; the connection cannot go on then.</summary>
+    /// <summary>The exception that a callback threw, if any. It is fatal to the connection.</summary>
     public Exception? Fault { get; private set; }
 
-    /// <summary>Takes bytes until there are no more, or enough calls have begun with them.</summary>
-    /// <returns>How many were taken; negative if the connection must end: its client does not speak HTTP/2, or floods
-    /// it.</returns>
+    /// <summary>Feeds input to nghttp2 until it is used up or has opened enough calls.</summary>
+    /// <returns>The number of bytes consumed. Negative if the connection must close because the client violates HTTP/2
+    /// or floods the server.</returns>
     public long Receive(in ReadOnlySequence<byte> bytes, int callsEnough)
     {
         long taken = 0;
@@ -88,8 +89,8 @@ internal sealed unsafe class Http2Session : IDisposable
         return taken;
     }
 
-    /// <summary>Puts what there is to send into the pipe, about as much as is asked for.</summary>
-    /// <returns>How many bytes; negative if the connection must end.</returns>
+    /// <summary>Writes pending frames to the pipe, up to about the given number of bytes.</summary>
+    /// <returns>The number of bytes written; negative if the connection must close.</returns>
     public int Send(PipeWriter output, int bytesMax)
     {
         if (_owed > 0)
@@ -114,13 +115,13 @@ internal sealed unsafe class Http2Session : IDisposable
         return _output.Written;
     }
 
-    /// <summary>Does what the application of a stream wants.</summary>
+    /// <summary>Handles the signals that the application raised for a stream.</summary>
     public void Take(Http2Stream stream, StreamSignals signals)
     {
         bool ends = (signals & StreamSignals.HasEnded) != 0;
         stream.HasEnded |= ends;
         if (stream.Slot >= _streams.Count || !ReferenceEquals(_streams[stream.Slot], stream))
-            return; // it was closed meanwhile
+            return; // the stream has been closed in the meantime
 
         if ((signals & StreamSignals.Resets) != 0)
         {
@@ -145,11 +146,11 @@ internal sealed unsafe class Http2Session : IDisposable
 
     public void Ping() => _ = Nghttp2.SubmitPing(_session, 0, null);
 
-    /// <summary>Tells the client to begin no more streams here; those it has are answered.</summary>
+    /// <summary>Tells the client not to open more streams. Open streams are still served.</summary>
     public void GoAway() =>
         _ = Nghttp2.SubmitGoAway(_session, 0, Nghttp2.LastStreamId(_session), Nghttp2.NoError, null, 0);
 
-    /// <summary>Gives up all streams.</summary>
+    /// <summary>Aborts all streams and frees the session.</summary>
     public void Dispose()
     {
         if (_session == 0)
@@ -164,7 +165,7 @@ internal sealed unsafe class Http2Session : IDisposable
         _streams.Clear();
     }
 
-    // What follows is called by nghttp2, through SessionCallbacks.
+    // nghttp2 calls the methods below through SessionCallbacks.
 
     public int Fail(Exception fault)
     {
@@ -174,7 +175,7 @@ internal sealed unsafe class Http2Session : IDisposable
 
     public void OnBeginHeaders(int streamId, bool isRequest)
     {
-        _areHeadersRead = isRequest; // trailers say nothing that is asked for here
+        _areHeadersRead = isRequest; // request trailers are ignored
         if (!isRequest)
             return;
         _texts.Restart();
@@ -203,7 +204,7 @@ internal sealed unsafe class Http2Session : IDisposable
 
     public void OnData(int streamId, ReadOnlySpan<byte> bytes) => Find(streamId)?.Receive(bytes);
 
-    /// <summary>All of a frame has come.</summary>
+    /// <summary>Called when a complete frame has been received.</summary>
     public void OnFrame(int streamId, bool isHeaders, bool isLast)
     {
         if (Find(streamId) is not { } stream)
@@ -227,8 +228,8 @@ internal sealed unsafe class Http2Session : IDisposable
         Return(stream);
     }
 
-    /// <summary>How much of a body there is for the next frame. It is not copied for nghttp2, which then calls
-    /// <see cref="OnSendBody"/>.</summary>
+    /// <summary>Returns the number of body bytes available for the next DATA frame. The bytes are not copied here;
+    /// nghttp2 calls <see cref="OnSendBody"/> to send them.</summary>
     public int OnReadBody(int slot, int bytesMax, ref uint flags)
     {
         Http2Stream stream = _streams[slot]!;
@@ -260,7 +261,7 @@ internal sealed unsafe class Http2Session : IDisposable
         return count;
     }
 
-    /// <summary>Sends a frame of a body, straight from where its stream has it.</summary>
+    /// <summary>Writes a DATA frame directly from the stream's buffer.</summary>
     public int OnSendBody(int slot, ReadOnlySpan<byte> head)
     {
         if (_output.Written >= _writtenMax)
@@ -279,7 +280,8 @@ internal sealed unsafe class Http2Session : IDisposable
         Nghttp2.SetNoClosedStreams(option, 1);
         Nghttp2.SetResetRateMax(option, ResetsPerSecondMax, ResetsPerSecondMax);
 
-        // It would refuse what Go's servers take: the client of etcd 3.4 has a URL in some of its :authority.
+        // nghttp2's HTTP validation rejects requests that Go servers accept: the etcd 3.4 client sometimes sends a URL
+        // as :authority.
         Nghttp2.SetNoHttpMessaging(option, 1);
         return option;
     }
@@ -339,7 +341,7 @@ internal sealed unsafe class Http2Session : IDisposable
         }
     }
 
-    // The client may send as much again as has been read.
+    // Returns flow-control credit for the bytes that have been read.
     private void Credit(Http2Stream stream)
     {
         int owed = stream.TakeOwed();
@@ -360,7 +362,7 @@ internal sealed unsafe class Http2Session : IDisposable
             StopRequest(stream);
     }
 
-    // A client that still sends is to be told to stop, once all of the response has left.
+    // If the client is still sending, reset the stream after the whole response has been sent.
     private void StopRequest(Http2Stream stream)
     {
         if (!stream.IsRequestWhole)

@@ -7,28 +7,28 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>What a stream's application wants of its connection; several may be wanted at once.</summary>
+/// <summary>Notifications about a stream from the application to the connection.</summary>
 [Flags]
 internal enum StreamSignals
 {
     None = 0,
 
-    /// <summary>Some of the request has been read: its client may send more.</summary>
+    /// <summary>Part of the request has been read, so the client may send more.</summary>
     HasRead = 1,
 
-    /// <summary>The headers may leave, and what there is of the body.</summary>
+    /// <summary>The headers and the body written so far are ready to send.</summary>
     HasWritten = 2,
 
-    /// <summary>The stream is to be reset.</summary>
+    /// <summary>The stream must be reset.</summary>
     Resets = 4,
 
-    /// <summary>The response is whole, and the application is done with the stream.</summary>
+    /// <summary>The response is complete, and the application is done with the stream.</summary>
     HasEnded = 8,
 }
 
-/// <summary>One request and its response, as the features that an application of ASP.NET sees. Two sides work on it:
-/// the application, and the connection's lane, which alone touches what stands under "the lane's". Used again for
-/// another request when both are done with it.</summary>
+/// <summary>One request and its response, exposed as ASP.NET Core features. The application and the connection's I/O
+/// loop both use it; section comments show which members belong to which. The object is reused when both are done with
+/// it.</summary>
 [SuppressMessage("Reliability", "CA2012:Use ValueTasks correctly",
     Justification = "An awaiter that is kept is asked once, after it has said that it is done.")]
 internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<GrpcCall>, IRequestBodyPipeFeature,
@@ -104,7 +104,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         set => _answer.IsStarted = value;
     }
 
-    /// <summary>Why the application resets the stream: an error code of HTTP/2.</summary>
+    /// <summary>The HTTP/2 error code with which the application resets the stream.</summary>
     public int ResetCode { get; private set; }
 
     public CancellationToken RequestAborted
@@ -122,7 +122,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         set => throw new NotSupportedException();
     }
 
-    // The lane's.
+    // The members below are used only by the connection's I/O loop.
 
     public int Slot { get; }
 
@@ -134,7 +134,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         set => _requestFeature.Method = value!;
     }
 
-    /// <summary>As it came, with the query.</summary>
+    /// <summary>The raw request target, including the query.</summary>
     public string? Target { get; set; }
 
     public string Scheme
@@ -146,7 +146,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
 
     public bool HasTooManyHeaders { get; set; }
 
-    /// <summary>Bytes of the request that its client has not been given credit for.</summary>
+    /// <summary>Request bytes for which flow-control credit has not been returned yet.</summary>
     public int Owed { get; private set; }
 
     public bool IsRequestWhole { get; private set; }
@@ -178,7 +178,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         _answer.IsStarted = false;
     }
 
-    /// <summary>Sets path and query from the target, once all headers are here.</summary>
+    /// <summary>Splits the target into path and query, after all headers have arrived.</summary>
     public void SetTarget(string target)
     {
         if (ReferenceEquals(target, _requestFeature.RawTarget))
@@ -197,7 +197,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
             _request.Write(bytes);
     }
 
-    /// <summary>The application gets to see the stream, with what has come of it.</summary>
+    /// <summary>Makes the stream and the body received so far visible to the application.</summary>
     public void BeSeen()
     {
         _isSeen = true;
@@ -207,7 +207,8 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         TryShow();
     }
 
-    /// <summary>Shows the application what has come. True: it has read it, so that the client may send more.</summary>
+    /// <summary>Flushes received bytes to the application. Returns true if it has read them, so that the client may
+    /// send more.</summary>
     public bool TryShow()
     {
         if (HasEnded)
@@ -222,7 +223,8 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         return false;
     }
 
-    /// <summary>The application has read what it was shown.</summary>
+    /// <summary>Called when the application has read the flushed bytes. Returns true if the client may send more.
+    /// </summary>
     public bool MayShowMore()
     {
         if (!_isShowing)
@@ -246,7 +248,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
 
     public StreamSignals TakeSignals() => (StreamSignals)Interlocked.Exchange(ref _signals, 0);
 
-    /// <summary>The stream is over for the client, who may have given it up.</summary>
+    /// <summary>Called when the HTTP/2 stream has closed, either normally or by an abort.</summary>
     public void Close(bool isGivenUp)
     {
         if (isGivenUp)
@@ -256,14 +258,14 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
             lock (_gate)
             {
                 _isGone = true;
-                _ = _aborted?.CancelAsync(); // by the pool: whoever waits for it may do anything
+                _ = _aborted?.CancelAsync(); // run arbitrary callbacks on the thread pool
             }
         }
 
         Response.Close(isGivenUp);
     }
 
-    /// <summary>Readies it for another request, if nobody can still hold on to it.</summary>
+    /// <summary>Resets the stream for another request. Returns false if it may still be in use.</summary>
     public bool TryReuse()
     {
         if (HostContext is null || _isShowing || _isGone || Volatile.Read(ref _signals) != 0
@@ -282,14 +284,15 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         return true;
     }
 
-    // Anybody's.
+    // The members below are thread-safe.
 
-    /// <summary>True: the stream had no signal, so the lane does not know of it yet.</summary>
+    /// <summary>Adds signals. Returns true if none were pending, in which case the stream must be queued for the I/O
+    /// loop.</summary>
     public bool Raise(StreamSignals signals) => Interlocked.Or(ref _signals, (int)signals) == 0;
 
-    // The application's.
+    // The members below are used by the application.
 
-    /// <summary>Tells the connection when the answering ends.</summary>
+    /// <summary>Notifies the connection when the handler's task completes.</summary>
     public void Await(GrpcCall call, Task answering)
     {
         _call = call;
@@ -297,7 +300,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         answering.GetAwaiter().UnsafeOnCompleted(_onAnswered);
     }
 
-    /// <summary>Nothing more is read or written.</summary>
+    /// <summary>Completes the request reader and the response writer.</summary>
     public void EndResponse()
     {
         _request.Complete();

@@ -2,23 +2,23 @@ using System.Text;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>Makes strings of the headers of one request after another on a connection. A client mostly sends the same
-/// headers in the same order, and then gets the same strings again.</summary>
+/// <summary>Caches the header strings of a connection by their position in the request. Clients usually send the same
+/// headers in the same order, so most requests allocate no strings.</summary>
 internal sealed class KnownTexts
 {
-    // As many texts as most clients send; those after them are made anew each time.
+    // Enough for the headers of most clients. Further strings are not cached.
     private const int CountMax = 32;
 
-    // Longer ones would cost each connection memory for as long as it lasts.
+    // Longer strings are not cached, because they would hold memory for the life of the connection.
     private const int LengthMax = 1024;
 
     private readonly string?[] _texts = new string?[CountMax];
     private int _next;
 
-    /// <summary>Begins with the first text of a request.</summary>
+    /// <summary>Must be called at the start of each request.</summary>
     public void Restart() => _next = 0;
 
-    /// <summary>The next text of the request: each byte a letter, as in Latin-1.</summary>
+    /// <summary>Returns the request's next header name or value, decoded as Latin-1.</summary>
     public string Next(ReadOnlySpan<byte> bytes)
     {
         if (_next == CountMax || bytes.Length > LengthMax)

@@ -2,9 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>What is used of nghttp2, the C library that speaks HTTP/2 (https://nghttp2.org/documentation/): frames,
-/// header compression, flow control, and the defences against clients that abuse them. Its functions must be called by
-/// one thread at a time for a session. Negative results are errors.</summary>
+/// <summary>Bindings for the C library nghttp2 (https://nghttp2.org/documentation/), which provides HTTP/2 framing,
+/// header compression, flow control and protection against abusive clients. A session must be used by one thread at a
+/// time. Negative results are errors.</summary>
 internal static unsafe partial class Nghttp2
 {
     public const int CallbackFailure = -902;
@@ -29,17 +29,19 @@ internal static unsafe partial class Nghttp2
     public const uint DataEndsWithoutStream = 2;
     public const uint DataIsSentByUs = 4;
 
-    // Its name since 2014, on every system. What is published has it within, see Kv.Server.csproj.
+    // The library has had this name on all systems since 2014. The published binary links it statically; see
+    // Kv.Server.csproj.
     private const string Library = "libnghttp2.so.14";
 
-    /// <summary>For calls that fail only for want of memory, or by a mistake of ours.</summary>
+    /// <summary>Checks the result of a function that fails only when out of memory or because of a bug in this code.
+    /// </summary>
     public static void Check(int result)
     {
         if (result < 0)
             throw new InvalidOperationException($"nghttp2 failed: {result}");
     }
 
-    /// <exception cref="IOException">The library is not there.</exception>
+    /// <exception cref="IOException">The library cannot be loaded.</exception>
     public static void MustBeThere()
     {
         try
@@ -94,7 +96,7 @@ internal static unsafe partial class Nghttp2
     [LibraryImport(Library, EntryPoint = "nghttp2_option_set_no_http_messaging")]
     public static partial void SetNoHttpMessaging(nint option, int isSet);
 
-    /// <summary>Streams that a client may reset: so many at once, and so many in each second. More end the
+    /// <summary>Limits a client's stream resets to a burst and a rate per second. Exceeding the limit closes the
     /// connection.</summary>
     [LibraryImport(Library, EntryPoint = "nghttp2_option_set_stream_reset_rate_limit")]
     public static partial void SetResetRateMax(nint option, ulong burst, ulong rate);
@@ -114,7 +116,7 @@ internal static unsafe partial class Nghttp2
     [LibraryImport(Library, EntryPoint = "nghttp2_session_set_local_window_size")]
     public static partial int SetWindow(nint session, byte flags, int streamId, int bytes);
 
-    /// <returns>How many bytes were taken: all, unless there is an error.</returns>
+    /// <returns>The number of bytes consumed, which is all of them unless there is an error.</returns>
     [LibraryImport(Library, EntryPoint = "nghttp2_session_mem_recv")]
     public static partial nint Receive(nint session, byte* bytes, nuint count);
 
@@ -163,7 +165,7 @@ internal static unsafe partial class Nghttp2
     [LibraryImport(Library, EntryPoint = "nghttp2_session_get_last_proc_stream_id")]
     public static partial int LastStreamId(nint session);
 
-    /// <summary>nghttp2_frame_hd, with which each frame begins.</summary>
+    /// <summary>nghttp2_frame_hd: the header of every frame.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct FrameHead
     {
@@ -186,7 +188,7 @@ internal static unsafe partial class Nghttp2
         public nint Fields;
         public nuint FieldCount;
 
-        /// <summary>0 for a request; trailers and the like have others.</summary>
+        /// <summary>0 for request headers; nonzero for trailers and other header blocks.</summary>
         public int Category;
     }
 
@@ -209,7 +211,7 @@ internal static unsafe partial class Nghttp2
         public uint Value;
     }
 
-    /// <summary>nghttp2_data_provider: where the body of a response is asked for.</summary>
+    /// <summary>nghttp2_data_provider: the callback that supplies a response body.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct BodySource
     {

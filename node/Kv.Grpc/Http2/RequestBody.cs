@@ -3,8 +3,8 @@ using System.IO.Pipelines;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>The body of a request. Most are small and here before the application looks: such a one stays where it was
-/// copied to. Any other goes through a pipe.</summary>
+/// <summary>The body of a request. Most bodies are small and complete before the application reads them, and are served
+/// from a fixed buffer. All others go through a pipe.</summary>
 internal sealed class RequestBody(PipeOptions options) : PipeReader
 {
     private const int SmallBytes = 512;
@@ -15,7 +15,7 @@ internal sealed class RequestBody(PipeOptions options) : PipeReader
     private int _taken;
     private bool _isPiped;
 
-    // The lane's.
+    // The members below are used by the connection's I/O loop.
 
     public void Write(ReadOnlySpan<byte> bytes)
     {
@@ -29,7 +29,7 @@ internal sealed class RequestBody(PipeOptions options) : PipeReader
         _pipe.Writer.Write(bytes);
     }
 
-    /// <summary>Must be called before the application sees a body of which more may come.</summary>
+    /// <summary>Switches to the pipe. Must be called before the application gets an incomplete body.</summary>
     public void UsePipe()
     {
         if (_isPiped)
@@ -38,24 +38,24 @@ internal sealed class RequestBody(PipeOptions options) : PipeReader
         _pipe.Writer.Write(_small.AsSpan(0, _length));
     }
 
-    /// <summary>Completes when the application has read what has come.</summary>
+    /// <summary>Completes when the application has read the bytes received so far.</summary>
     public ValueTask<FlushResult> FlushAsync() => _pipe.Writer.FlushAsync();
 
-    /// <summary>No more will come.</summary>
+    /// <summary>Marks the body as complete.</summary>
     public void End()
     {
         if (_isPiped)
             _pipe.Writer.Complete();
     }
 
-    /// <summary>What is missing will never come.</summary>
+    /// <summary>Aborts an incomplete body, so that reads throw the given exception.</summary>
     public void Break(IOException fault)
     {
         UsePipe();
         _pipe.Writer.Complete(fault);
     }
 
-    /// <summary>Readies it for another request. Both sides must have ended.</summary>
+    /// <summary>Prepares for another request. The reader and the writer must both have completed.</summary>
     public void Reset()
     {
         if (_isPiped)
@@ -65,7 +65,7 @@ internal sealed class RequestBody(PipeOptions options) : PipeReader
         _taken = 0;
     }
 
-    // The application's.
+    // The members below are used by the application.
 
     public override bool TryRead(out ReadResult result)
     {
@@ -88,7 +88,7 @@ internal sealed class RequestBody(PipeOptions options) : PipeReader
             _taken = consumed.GetInteger();
     }
 
-    /// <summary>What is here already nobody waits for.</summary>
+    /// <summary>Affects only the pipe, because reads from the fixed buffer never wait.</summary>
     public override void CancelPendingRead()
     {
         if (_isPiped)

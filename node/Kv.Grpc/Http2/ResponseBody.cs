@@ -3,8 +3,9 @@ using System.IO.Pipelines;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>The body of a response. It begins in memory of its own, and most end there; what is more, or follows after
-/// a flush, goes through a pipe. What is flushed makes the headers leave, and the connection send.</summary>
+/// <summary>The body of a response. It starts in a fixed buffer, which is enough for most responses. Bytes that do not
+/// fit, or that follow a flush, go through a pipe. A flush makes the connection send the headers and the body so far.
+/// </summary>
 internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : PipeWriter
 {
     private const int FirstBytes = 1024;
@@ -16,16 +17,16 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     private int _sent;
     private bool _isPiped;
 
-    /// <summary>How much of <see cref="_first"/> the lane may send. Once it is told it stays so, and so does whether
-    /// the pipe has more.</summary>
+    /// <summary>The number of bytes of <see cref="_first"/> that the I/O loop may send. Once it is set, neither it nor
+    /// the decision to use the pipe changes.</summary>
     private int _shown = NotShown;
 
     /// <summary>Whether anything was written.</summary>
     public bool HasBegun { get; private set; }
 
-    // The lane's.
+    // The members below are used by the connection's I/O loop.
 
-    /// <summary>False: nothing is here, and more may come.</summary>
+    /// <summary>Returns false if no bytes are available yet and the body is not complete.</summary>
     public bool TryRead(out ReadOnlySequence<byte> bytes, out bool isLast)
     {
         int shown = Volatile.Read(ref _shown);
@@ -49,7 +50,7 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
         return isRead;
     }
 
-    /// <summary>What was read has been sent up to there.</summary>
+    /// <summary>Consumes the body up to the position that has been sent.</summary>
     public void OnSent(SequencePosition sent)
     {
         if (_sent < _shown)
@@ -58,15 +59,15 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
             _pipe.Reader.AdvanceTo(sent);
     }
 
-    /// <summary>Nothing more is sent.</summary>
-    /// <param name="isGivenUp">Whether the application may still be writing.</param>
+    /// <summary>Stops sending the body.</summary>
+    /// <param name="isGivenUp">Whether the stream was aborted, so that the application may still be writing.</param>
     public void Close(bool isGivenUp)
     {
         if (isGivenUp || _isPiped)
             _pipe.Reader.Complete();
     }
 
-    /// <summary>Readies it for another response. Both sides must have ended.</summary>
+    /// <summary>Prepares for another response. The reader and the writer must both have completed.</summary>
     public void Reset()
     {
         if (_isPiped)
@@ -78,7 +79,7 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
         _shown = NotShown;
     }
 
-    // The application's.
+    // The members below are used by the application.
 
     public override Memory<byte> GetMemory(int sizeHint = 0)
     {
@@ -118,7 +119,7 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
         Show();
     }
 
-    // Before the pipe has anything that can be read: what is here comes first.
+    // Must run before the pipe becomes readable, because the fixed buffer has to be sent first.
     private void Show()
     {
         if (_shown == NotShown)

@@ -4,18 +4,19 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>What nghttp2 calls while a session is given bytes or asked for some: from pointers to spans, and on to the
-/// <see cref="Http2Session"/>. An exception must not pass through C, so it is kept for the session's end.</summary>
+/// <summary>The callbacks that nghttp2 invokes while it receives or sends. They convert pointers to spans and forward
+/// to the <see cref="Http2Session"/>. Exceptions must not unwind through C code, so they are stored in the session,
+/// which then ends.</summary>
 [SuppressMessage("Design", "CA1031:Do not catch general exception types",
     Justification = "Whatever is not caught here ends the process.")]
 internal static unsafe class SessionCallbacks
 {
     private const int HeadBytes = 9;
 
-    /// <summary>The functions, as a session is made with them; the same for all and for ever.</summary>
+    /// <summary>The callback table. All sessions share it, and it is never freed.</summary>
     public static nint Table { get; } = MakeTable();
 
-    /// <summary>What nghttp2 asks for the body of a response.</summary>
+    /// <summary>Returns the data provider from which nghttp2 reads the stream's response body.</summary>
     public static Nghttp2.BodySource Body(Http2Stream stream) => new() { Source = stream.Slot, Read = &OnReadBody };
 
     private static nint MakeTable()

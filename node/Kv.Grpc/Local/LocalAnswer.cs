@@ -3,8 +3,9 @@ using Grpc.Core;
 
 namespace Kv.Grpc.Local;
 
-/// <summary>The one answer of a call, taken piece by piece while the method still writes it: whoever passes it on needs
-/// memory for a piece, however long the answer is. To be disposed of; before its end that gives the call up.</summary>
+/// <summary>Reads the response of an in-process unary call in chunks while the handler is still writing it, so that a
+/// response of any size can be forwarded in little memory. Must be disposed. Disposing it before the end cancels the
+/// call.</summary>
 public sealed class LocalAnswer : IDisposable
 {
     private readonly LocalCall<byte[], byte[]> _call;
@@ -18,12 +19,13 @@ public sealed class LocalAnswer : IDisposable
         Length = length;
     }
 
-    /// <summary>Of the whole message.</summary>
+    /// <summary>The length of the whole message in bytes.</summary>
     public long Length { get; }
 
-    /// <summary>What has come and was not taken, and not fewer bytes than wanted, as far as there are so many; empty
-    /// once all of it has been taken and the call has ended well. To be followed by <see cref="Take"/>.</summary>
-    /// <exception cref="RpcException">The call has ended otherwise.</exception>
+    /// <summary>Returns the unconsumed bytes: at least the wanted number, or the rest of the message. The result is
+    /// empty once the message is consumed and the call has succeeded. Call <see cref="Take"/> after each read.
+    /// </summary>
+    /// <exception cref="RpcException">The call failed.</exception>
     public async ValueTask<ReadOnlySequence<byte>> ReadAsync(long wanted = 1)
     {
         if (_left == 0)

@@ -8,9 +8,8 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc.Local;
 
-/// <summary>The caller's side of a call without a connection. A call that is given up, by its token or by disposing of
-/// it, ends with an <see cref="OperationCanceledException"/>; every other bad end is an
-/// <see cref="RpcException"/>.</summary>
+/// <summary>The client side of an in-process call. If the call is cancelled or disposed, it throws
+/// <see cref="OperationCanceledException"/>. Any other failure is an <see cref="RpcException"/>.</summary>
 internal sealed class LocalCall<TRequest, TResponse>
     : IAsyncStreamReader<TResponse>, IClientStreamWriter<TRequest>, IDisposable
     where TRequest : class
@@ -40,7 +39,7 @@ internal sealed class LocalCall<TRequest, TResponse>
         ? _exchange.Outcome
         : throw new InvalidOperationException("Unable to get the status because the call is not complete.");
 
-    /// <summary>Begins with the only message there is.</summary>
+    /// <summary>Starts a call that has a single request message.</summary>
     public void StartSingle(CallApplication application, TRequest request)
     {
         _exchange.Requests.Write(Frame(request).Span);
@@ -50,7 +49,7 @@ internal sealed class LocalCall<TRequest, TResponse>
 
     public void Start(CallApplication application) => _ = _exchange.RunAsync(application);
 
-    /// <summary>The one answer of a call that has one.</summary>
+    /// <summary>Reads the response of a call that must have exactly one.</summary>
     public async Task<TResponse> ReadOnlyAsync()
     {
         using (this)
@@ -88,7 +87,8 @@ internal sealed class LocalCall<TRequest, TResponse>
         return false;
     }
 
-    /// <summary>Waits until the next answer begins, and says how long it will be; null if there is none.</summary>
+    /// <summary>Waits for the start of the next response and returns its length, or null at the end of the stream.
+    /// </summary>
     public async Task<long?> BeginNextAsync()
     {
         while (!_isOver)
@@ -107,8 +107,8 @@ internal sealed class LocalCall<TRequest, TResponse>
         return null;
     }
 
-    /// <summary>Some bytes of the answer that has begun, and not fewer than wanted; what is used of them is to be
-    /// taken.</summary>
+    /// <summary>Returns at least the wanted number of bytes of the current response. The caller must then consume the
+    /// bytes that it used.</summary>
     public async ValueTask<ReadOnlySequence<byte>> ReadSomeAsync(long wanted)
     {
         while (true)
@@ -126,8 +126,8 @@ internal sealed class LocalCall<TRequest, TResponse>
 
     public Task WriteAsync(TRequest message) => WriteAsync(message, CancellationToken.None);
 
-    /// <summary>Completes when the method has room for more. What a method no longer reads is dropped: its answer says
-    /// why.</summary>
+    /// <summary>Completes when there is buffer space for more. If the handler has stopped reading, the message is
+    /// dropped and the call's status gives the reason.</summary>
     public async Task WriteAsync(TRequest message, CancellationToken cancellationToken)
     {
         using CancellationTokenRegistration giveUp = cancellationToken.UnsafeRegister(
@@ -137,7 +137,7 @@ internal sealed class LocalCall<TRequest, TResponse>
 
     public Task CompleteAsync() => _exchange.Requests.CompleteAsync().AsTask();
 
-    /// <summary>Gives the call up if it goes on. Nobody may be reading an answer.</summary>
+    /// <summary>Cancels the call if it is still running. Must not be called during a read.</summary>
     public void Dispose()
     {
         _giveUp.Dispose();
@@ -197,7 +197,7 @@ internal sealed class LocalCall<TRequest, TResponse>
             throw new RpcException(outcome);
     }
 
-    // Completing the reader lets go of a method that waits for room.
+    // Completing the reader unblocks a handler that is waiting for buffer space.
     private void End()
     {
         _isOver = true;

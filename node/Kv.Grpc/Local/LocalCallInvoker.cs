@@ -3,9 +3,9 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc.Local;
 
-/// <summary>Calls the methods of a server in its own process, without a connection. Such a call goes the way of all
-/// others: it is admitted, observed and counted, and its messages are bounded. A call that is given up throws
-/// <see cref="OperationCanceledException"/>.</summary>
+/// <summary>Calls a server's methods in-process, without a connection. Admission, observers, metrics and message size
+/// limits apply as they do to network calls. A cancelled call throws <see cref="OperationCanceledException"/>.
+/// </summary>
 public sealed class LocalCallInvoker : CallInvoker
 {
     private readonly GrpcServer _server;
@@ -17,8 +17,8 @@ public sealed class LocalCallInvoker : CallInvoker
         _certificate = certificate;
     }
 
-    /// <summary>Calls in the name of somebody who calls this server: with the certificate of its connection. Its
-    /// metadata is not passed on.</summary>
+    /// <summary>Returns an invoker whose calls carry the client certificate of the given incoming call. That call's
+    /// metadata is not forwarded.</summary>
     public LocalCallInvoker For(ServerCallContext caller) =>
         new(_server, (caller as GrpcCall)?.Transport.Features?.Get<ITlsConnectionFeature>());
 
@@ -35,8 +35,8 @@ public sealed class LocalCallInvoker : CallInvoker
             call.ReadOnlyAsync(), NoMetadata, () => call.Status, static () => [], static () => { });
     }
 
-    /// <summary>The same as a unary call of messages that stay bytes, for answers that may be too large to be
-    /// held.</summary>
+    /// <summary>Makes a unary call with raw bytes and returns the response in chunks. Use it for responses that may be
+    /// too large to buffer.</summary>
     public Task<LocalAnswer> AnswerAsync(Method<byte[], byte[]> method, CallOptions options, byte[] request)
     {
         var call = new LocalCall<byte[], byte[]>(method, options, _certificate);

@@ -7,8 +7,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc.Local;
 
-/// <summary>What a connection would be between a caller and a method, for a call that needs none: two pipes,
-/// and headers.</summary>
+/// <summary>The transport of an in-process call: a request pipe, a response pipe and headers.</summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable",
     Justification = "A source without a timer holds nothing, and the method may ask for its token after the end.")]
 internal sealed class LocalExchange
@@ -46,10 +45,10 @@ internal sealed class LocalExchange
 
     public IHeaderDictionary Trailers { get; set; } = new HeaderDictionary();
 
-    /// <summary>Where the caller puts its messages.</summary>
+    /// <summary>The pipe to which the caller writes requests.</summary>
     public PipeWriter Requests => _requests.Writer;
 
-    /// <summary>Where the caller finds the answers. Who owns the reading side must complete it.</summary>
+    /// <summary>The pipe from which the caller reads responses. The caller must complete it.</summary>
     public PipeReader Responses => _responses.Reader;
 
     public Stream Stream => Writer.AsStream();
@@ -58,7 +57,7 @@ internal sealed class LocalExchange
 
     PipeReader IRequestBodyPipeFeature.Reader => _requests.Reader;
 
-    /// <summary>How the call ended; to be asked after the last answer.</summary>
+    /// <summary>The call's status. Valid only after the last response has been read.</summary>
     public Status Outcome
     {
         get
@@ -72,7 +71,7 @@ internal sealed class LocalExchange
         }
     }
 
-    /// <summary>Lets the method answer, to its end. Never throws.</summary>
+    /// <summary>Runs the handler to completion. Never throws.</summary>
     public async Task RunAsync(CallApplication application)
     {
         GrpcCall call = application.CreateContext(_features);
@@ -88,14 +87,14 @@ internal sealed class LocalExchange
         }
     }
 
-    /// <summary>Tells the method that nobody waits for its answer any more, also if it waits for a message.</summary>
+    /// <summary>Cancels the call, and wakes the handler if it is waiting for a request message.</summary>
     public void GiveUp()
     {
         _aborted.Cancel();
         _requests.Reader.CancelPendingRead();
     }
 
-    /// <summary>As the method asks for when it cannot end an answer that it has begun.</summary>
+    /// <summary>Called by the server side when it cannot finish a response that it has started.</summary>
     public void Abort()
     {
         _isBroken = true;

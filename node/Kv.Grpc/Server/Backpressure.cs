@@ -1,16 +1,15 @@
 namespace Kv.Grpc;
 
-/// <summary>Leaves requests unread where they cost next to nothing, in the socket, while the server has enough to do
-/// without them: a connection with many calls under way has to finish some before more of it is read. So who sends
-/// more than can be done waits, in place of being refused, and takes neither the memory nor the collector's time that
-/// the server needs for its work. Connections with few calls never wait.</summary>
-/// <param name="Applies">To which methods: only to those that end without anything more from their client. Asked once
-/// for each.</param>
-/// <param name="IsNeeded">Whether there is enough to do. Asked after each read of a connection with many such
-/// calls.</param>
+/// <summary>While the server is busy, stops reading from a connection with many calls in flight until some of them
+/// finish. The requests wait in the socket, where they cost no heap memory or GC time. A client that sends too much is
+/// thus slowed down instead of rejected. Connections with few calls are never paused.</summary>
+/// <param name="Applies">Selects the methods whose calls count. They must be able to finish without further input from
+/// the client. Called once per method.</param>
+/// <param name="IsNeeded">Whether the server is busy. Called after each read from a connection with many counted calls.
+/// </param>
 public sealed record Backpressure(Func<GrpcMethod, bool> Applies, Func<bool> IsNeeded)
 {
-    /// <summary>So many calls a connection may always have under way. Twice as many may come of it, as about so many
-    /// are read at once.</summary>
+    /// <summary>The number of calls that a connection may always have in flight. The actual number can be twice this,
+    /// because one read starts up to about as many again.</summary>
     public const int CallsFree = 50;
 }

@@ -10,9 +10,9 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc;
 
-/// <summary>What each request is handed to, by Kestrel or by <see cref="Http2Server"/>: tells gRPC from other HTTP,
-/// and finds what answers it. There is no pipeline and no HttpContext; the objects of a call live as long as the stream
-/// object that they are attached to, and are used again with it.</summary>
+/// <summary>The entry point for requests from Kestrel and <see cref="Http2Server"/>. It separates gRPC from other HTTP
+/// and finds the handler. There is no middleware and no HttpContext. A call's objects are attached to the stream object
+/// and reused with it.</summary>
 internal sealed class CallApplication(GrpcServerOptions options, MethodTable methods) : IHttpApplication<GrpcCall>
 {
     private const string GrpcContentType = "application/grpc";
@@ -58,7 +58,7 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         return InvokeAfterAsync(wait, entry, context);
     }
 
-    // Of the answer as much may still wait for the client as a stream keeps: 64 KiB.
+    // Up to 64 KiB of the response (the stream's buffer) may still be unsent when the call's budget is released here.
     public void DisposeContext(GrpcCall context, Exception? exception)
     {
         context.WaitedFor = null;
@@ -80,7 +80,7 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         await entry.InvokeAsync(context);
     }
 
-    /// <summary>gRPC is HTTP/2 with its own content type, which may have a suffix.</summary>
+    /// <summary>A gRPC request uses HTTP/2 and the gRPC content type, optionally with a suffix.</summary>
     private static bool IsGrpc(IHttpRequestFeature request, out bool isHttp2)
     {
         isHttp2 = HttpProtocol.IsHttp2(request.Protocol);
@@ -92,7 +92,7 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
             && (type.Length == GrpcContentType.Length || type[GrpcContentType.Length] is '+' or ';');
     }
 
-    // What a streaming method leaves running may still hold its call, so that is never used for another.
+    // Tasks that a streaming handler leaves running may still refer to the call object, so it must not be reused.
     private static void Detach(GrpcCall context)
     {
         if (context.Transport.Features is IHostContextContainer<GrpcCall> container)
@@ -128,7 +128,7 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
     private async Task AnswerPlainAsync(CallTransport transport, bool isHttp2)
     {
         if (isHttp2)
-            SetDate(transport); // Kestrel says it by itself
+            SetDate(transport); // for HTTP/1, Kestrel sets the date
 
         try
         {
@@ -141,11 +141,11 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         }
         catch (Exception) when (transport.Lifetime.RequestAborted.IsCancellationRequested)
         {
-            // The client has gone, and with it whom to answer.
+            // The client disconnected, so no response is needed.
         }
         catch (BadHttpRequestException)
         {
-            throw; // the server answers it with the status it bears
+            throw; // the HTTP server responds with the exception's status code
         }
         catch (Exception fault)
         {

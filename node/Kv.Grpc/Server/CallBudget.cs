@@ -3,16 +3,15 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>What the calls under way hold of the server's memory, and how much they may: a call for which there is no
-/// room is refused at once, before its request is read, instead of making all others slow and the process end for
-/// want of memory. Counted by interlocked additions, of which a small call takes two: one as it begins, and one when
-/// its answer has left, but for at most the 64 KiB that are kept of each stream.</summary>
-/// <param name="limits">How much may be held.</param>
-/// <param name="refusal">What a call is told for which there is no room.</param>
+/// <summary>Limits the number and memory of calls in flight. A call that does not fit is rejected before its request is
+/// read, so that overload neither slows all calls down nor exhausts memory. A small call costs two interlocked
+/// additions: one when it starts, and one when all but the last 64 KiB of its response has been sent.</summary>
+/// <param name="limits">The limits to enforce.</param>
+/// <param name="refusal">The status returned to rejected calls.</param>
 public sealed class CallBudget(CallLimits limits, Status refusal)
 {
-    /// <summary>Messages up to this length are not counted by themselves: they fit what each call takes
-    /// anyway.</summary>
+    /// <summary>Messages up to this size are not counted in bytes, because they fit into the fixed overhead of a call.
+    /// </summary>
     public const int SmallBytes = 4096;
 
     private readonly long[] _refused = new long[Enum.GetValues<CallLimit>().Length];
@@ -22,10 +21,10 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
 
     public Status Refusal => refusal;
 
-    /// <summary>Calls under way, without those that are first in line.</summary>
+    /// <summary>The number of calls in flight, excluding priority calls.</summary>
     public long Calls => Volatile.Read(ref _cells.Calls);
 
-    /// <summary>Bytes that calls under way hold.</summary>
+    /// <summary>The bytes reserved by calls in flight.</summary>
     public long Bytes => Volatile.Read(ref _cells.Bytes);
 
     /// <summary>Calls refused so far because of this limit.</summary>
@@ -42,8 +41,8 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
 
     internal void Leave() => Interlocked.Decrement(ref _cells.Calls);
 
-    /// <summary>False, and nothing is held, if that would be too much. What is too much all alone is let through: there
-    /// is nothing to wait for.</summary>
+    /// <summary>Reserves bytes, or returns false if that would exceed a limit. An oversized reservation succeeds if it
+    /// is the only one, because it could otherwise never succeed.</summary>
     internal bool TryHold(long bytes, ConnectionLoad? connection)
     {
         long all = Interlocked.Add(ref _cells.Bytes, bytes);
@@ -57,7 +56,7 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
         return false;
     }
 
-    /// <summary>For what is there already, and so cannot be refused.</summary>
+    /// <summary>Reserves bytes without checking the limits, for memory that is already allocated.</summary>
     internal void Hold(long bytes, ConnectionLoad? connection)
     {
         Interlocked.Add(ref _cells.Bytes, bytes);
@@ -70,7 +69,7 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
         connection?.Add(-bytes);
     }
 
-    // On cache lines of their own, wherever the object lies.
+    // Padded so that each counter has its own cache line, regardless of the object's alignment.
     [StructLayout(LayoutKind.Explicit, Size = 192)]
     private struct Cells
     {
@@ -82,13 +81,13 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
     }
 }
 
-/// <summary>What the calls of one connection come to; a feature of the connection.</summary>
+/// <summary>Counts the calls and bytes in flight on one connection. Stored as a connection feature.</summary>
 internal sealed class ConnectionLoad
 {
     private long _bytes;
     private int _calls;
 
-    /// <summary>Calls under way that count for <see cref="Backpressure"/>.</summary>
+    /// <summary>The number of calls in flight that count towards <see cref="Backpressure"/>.</summary>
     public int Calls => Volatile.Read(ref _calls);
 
     public long Add(long bytes) => Interlocked.Add(ref _bytes, bytes);

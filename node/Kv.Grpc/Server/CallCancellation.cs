@@ -2,11 +2,11 @@ using System.Diagnostics;
 
 namespace Kv.Grpc;
 
-/// <summary>When a call is given up: by its client, by the end of its connection, by its deadline, or by the server.
-/// Most calls never ask, so the token and the timer behind it are made for the first that does.</summary>
+/// <summary>Cancels a call when the client or server cancels it, the connection closes or the deadline expires. Most
+/// calls never use the token, so the token and its timer are created lazily.</summary>
 internal sealed class CallCancellation
 {
-    // Longer waits than a timer can wait for are no deadline at all.
+    // A timeout beyond the range of a timer is treated as no deadline.
     private static readonly TimeSpan LongestTimeout = TimeSpan.FromDays(40);
 
     private CancellationTokenSource? _source;
@@ -19,12 +19,13 @@ internal sealed class CallCancellation
 
     public bool HasDeadline => _dueTimestamp != 0;
 
-    /// <summary>Whether the time is over, or the timer has fired: it may do so a little early.</summary>
+    /// <summary>Whether the deadline has passed or its timer has fired. The timer may fire slightly early.</summary>
     public bool IsDeadlineOver => HasDeadline
         && (Stopwatch.GetTimestamp() >= _dueTimestamp
             || (_isMade && _token.IsCancellationRequested && !_aborted.IsCancellationRequested));
 
-    /// <summary>The deadline by the wall clock, for who wants to pass it on; the maximum without one.</summary>
+    /// <summary>The deadline as UTC time, for passing to other calls. The maximum value if there is no deadline.
+    /// </summary>
     public DateTime Deadline =>
         HasDeadline ? TimeProvider.System.GetUtcNow().UtcDateTime + Remaining : DateTime.MaxValue;
 
@@ -50,14 +51,15 @@ internal sealed class CallCancellation
         return _token;
     }
 
-    /// <summary>Lets <see cref="Cancel"/> be called until <see cref="End"/> is. Before anybody has the token.</summary>
+    /// <summary>Enables <see cref="Cancel"/> until <see cref="End"/> is called. Must be called before the token is
+    /// first read.</summary>
     public void Allow(CallTransport transport)
     {
         _token = MakeSource(transport.Lifetime.RequestAborted);
         _isMade = true;
     }
 
-    /// <summary>Gives the call up; whoever waits learns of it on a thread of the pool.</summary>
+    /// <summary>Cancels the call. Cancellation callbacks run on the thread pool.</summary>
     public void Cancel() => _ = _source!.CancelAsync();
 
     public void End()

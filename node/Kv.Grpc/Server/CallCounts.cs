@@ -2,8 +2,8 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>What has happened to one method so far, for metrics. Counted on every call from many threads, so each
-/// processor has a stripe of its own, on cache lines of its own, and reading adds them up.</summary>
+/// <summary>The metric counters of one method. Many threads update them on every call, so each processor has a stripe
+/// on separate cache lines. Reading a counter sums the stripes.</summary>
 public sealed class CallCounts
 {
     private const int StatusCodes = 17;
@@ -20,20 +20,20 @@ public sealed class CallCounts
 
     private readonly long[] _cells = new long[Stripes * StripeCells];
 
-    /// <summary>Calls begun.</summary>
+    /// <summary>The number of calls started.</summary>
     public long Started => Sum(StartedCell);
 
-    /// <summary>Messages taken from clients, and their bytes.</summary>
+    /// <summary>The number of messages received from clients.</summary>
     public long Received => Sum(ReceivedCell);
 
     public long ReceivedBytes => Sum(ReceivedBytesCell);
 
-    /// <summary>Messages given to clients, and their bytes.</summary>
+    /// <summary>The number of messages sent to clients.</summary>
     public long Sent => Sum(SentCell);
 
     public long SentBytes => Sum(SentBytesCell);
 
-    /// <summary>Calls ended so.</summary>
+    /// <summary>The number of calls that ended with the given status code.</summary>
     public long Handled(StatusCode code) => Sum((int)code);
 
     internal void CountStarted() => Interlocked.Increment(ref Stripe()[StartedCell]);

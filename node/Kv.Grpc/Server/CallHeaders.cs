@@ -5,7 +5,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Grpc;
 
-/// <summary>Metadata from and to the headers of HTTP.</summary>
+/// <summary>Converts between gRPC metadata and HTTP headers.</summary>
 internal static class CallHeaders
 {
     public static Metadata Read(IHeaderDictionary headers)

@@ -1,13 +1,13 @@
 namespace Kv.Grpc;
 
-/// <summary>How much the calls under way may take of the server's memory.</summary>
-/// <param name="CallsMax">Calls at once, but for those that are first in line.</param>
-/// <param name="BytesMax">Bytes of their requests and answers, small ones not counted
+/// <summary>Limits on the memory that calls in flight may use.</summary>
+/// <param name="CallsMax">The maximum number of concurrent calls, excluding priority calls.</param>
+/// <param name="BytesMax">The maximum total size of requests and responses, excluding small ones
 /// (<see cref="CallBudget.SmallBytes"/>).</param>
-/// <param name="ConnectionBytesMax">The same for the calls of one connection.</param>
+/// <param name="ConnectionBytesMax">The same size limit for the calls of one connection.</param>
 public sealed record CallLimits(int CallsMax, long BytesMax, long ConnectionBytesMax);
 
-/// <summary>Which limit a call would have gone beyond.</summary>
+/// <summary>The limit that caused a call to be rejected.</summary>
 public enum CallLimit
 {
     Calls,

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc;
 
-/// <summary>Who is at the other end of a connection: its address, and what its certificate says.</summary>
+/// <summary>Reads the client's address and certificate identity from a connection.</summary>
 internal static class CallPeer
 {
     private const string CommonName = CertificateNames.CommonNameProperty;
@@ -16,7 +16,8 @@ internal static class CallPeer
 
     private static readonly AuthContext Anonymous = new(peerIdentityPropertyName: null, []);
 
-    /// <summary>As gRPC writes it: <c>ipv4:10.0.0.1:2379</c>, <c>ipv6:[::1]:2379</c>, or unknown.</summary>
+    /// <summary>The client's address in gRPC's format: <c>ipv4:10.0.0.1:2379</c>, <c>ipv6:[::1]:2379</c> or
+    /// <c>unknown</c>.</summary>
     public static string Name(IFeatureCollection features)
     {
         IHttpConnectionFeature? connection = features.Get<IHttpConnectionFeature>();

@@ -2,7 +2,8 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>Propagates nothing: calls made on behalf of another are given their deadline and token by hand.</summary>
+/// <summary>A token that propagates nothing. Child calls must be given their deadline and cancellation token
+/// explicitly.</summary>
 internal sealed class CallPropagationToken : ContextPropagationToken
 {
     public static readonly CallPropagationToken Instance = new();

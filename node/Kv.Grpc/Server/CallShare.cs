@@ -1,7 +1,7 @@
 namespace Kv.Grpc;
 
-/// <summary>What one call holds of the server's <see cref="CallBudget"/>. Used again with the call it belongs
-/// to.</summary>
+/// <summary>One call's reservation in the server's <see cref="CallBudget"/>. It is reused with the call object.
+/// </summary>
 internal sealed class CallShare
 {
     private CallBudget? _budget;
@@ -9,7 +9,7 @@ internal sealed class CallShare
     private GrpcMethod? _method;
     private long _held;
 
-    /// <summary>False if there is no room for another call.</summary>
+    /// <summary>Returns false if the limit on concurrent calls has been reached.</summary>
     public bool TryBegin(CallBudget? budget, ConnectionLoad? connection, GrpcMethod method)
     {
         if (budget is not null && !method.IsFirstInLine && !budget.TryEnter())
@@ -22,8 +22,8 @@ internal sealed class CallShare
         return true;
     }
 
-    /// <summary>Counts what the call is about to hold, until it ends or lets it go. False, and nothing counted, if
-    /// there is no room for it. Nothing is ever refused to who is first in line.</summary>
+    /// <summary>Reserves bytes until they are released or the call ends. Returns false if they exceed the budget.
+    /// Always succeeds for priority calls.</summary>
     public bool TryHold(long bytes)
     {
         if (_budget is not { } budget)
@@ -36,7 +36,7 @@ internal sealed class CallShare
         return true;
     }
 
-    /// <summary>Counts what the call holds already.</summary>
+    /// <summary>Reserves bytes that the call has already allocated, without checking the limits.</summary>
     public void Hold(long bytes)
     {
         if (_budget is not { } budget)
@@ -53,7 +53,7 @@ internal sealed class CallShare
         budget.LetGo(bytes, _connection);
     }
 
-    /// <summary>Nothing of the call is left.</summary>
+    /// <summary>Releases all of the call's reservations.</summary>
     public void End()
     {
         if (_method is not { } method)

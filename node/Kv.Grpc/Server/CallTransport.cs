@@ -3,18 +3,19 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc;
 
-/// <summary>The sides of one HTTP exchange that a call uses. Servers reuse their stream objects, and with them these
-/// interfaces, so they are looked up once for each stream and not for each call.</summary>
+/// <summary>Caches the HTTP features that a call uses. Servers reuse stream objects with their features, so the lookup
+/// happens once per stream object instead of once per call.</summary>
 internal sealed class CallTransport
 {
     private AuthContext? _peer;
 
     public IFeatureCollection? Features { get; private set; }
 
-    /// <summary>What the client's certificate says; a stream never moves to another connection.</summary>
+    /// <summary>The identity in the client's certificate. It can be cached because a stream object stays with its
+    /// connection.</summary>
     public AuthContext Peer => _peer ??= CallPeer.Authenticated(Features!);
 
-    /// <summary>What its connection's calls hold; none of a call without a connection.</summary>
+    /// <summary>The counters of the call's connection; null for an in-process call.</summary>
     public ConnectionLoad? Load { get; private set; }
 
     public IHttpRequestFeature Request { get; private set; } = null!;
@@ -45,7 +46,7 @@ internal sealed class CallTransport
         Lifetime = features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
     }
 
-    /// <summary>Ends the stream without an end: the client sees RST_STREAM.</summary>
+    /// <summary>Aborts the stream. The client receives RST_STREAM.</summary>
     public void Reset()
     {
         const int InternalError = 2;

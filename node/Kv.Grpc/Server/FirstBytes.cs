@@ -4,14 +4,14 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Grpc;
 
-/// <summary>Looks at how a connection begins without taking a byte from it.</summary>
+/// <summary>Detects a connection's protocol from its first bytes, without consuming them.</summary>
 internal static class FirstBytes
 {
     private const byte HandshakeRecord = 22;
 
     private static readonly byte[] Preface = "PRI"u8.ToArray();
 
-    /// <summary>Whether it is HTTP/2: no request of HTTP/1 begins with <c>PRI</c>.</summary>
+    /// <summary>Whether the connection uses HTTP/2. No HTTP/1 request begins with <c>PRI</c>.</summary>
     public static async ValueTask<bool> AreHttp2Async(PipeReader input, CancellationToken cancelled)
     {
         while (true)
@@ -20,7 +20,7 @@ internal static class FirstBytes
             bool? isHttp2 = Compare(read.Buffer);
             bool isOver = read.IsCompleted && isHttp2 is null;
 
-            // Looked at, and neither taken nor called seen, unless more is needed to tell.
+            // Consume nothing. Mark the bytes as examined only if more are needed to decide.
             input.AdvanceTo(read.Buffer.Start, isHttp2 is null ? read.Buffer.End : read.Buffer.Start);
             if (isHttp2 is { } known)
                 return known;
@@ -29,7 +29,7 @@ internal static class FirstBytes
         }
     }
 
-    /// <summary>Whether it is TLS, and if not, whether it might be HTTP in clear.</summary>
+    /// <summary>Whether the connection uses TLS and, if not, whether it could be plaintext HTTP.</summary>
     public static async ValueTask<(bool AreTls, bool AreText)> AreTlsAsync(
         PipeReader input, CancellationToken cancelled)
     {

@@ -7,11 +7,11 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Grpc;
 
-/// <summary>One call being answered. Unary calls share these objects one after another: what a method keeps of one
-/// beyond its end belongs to another call.</summary>
+/// <summary>The server side of one call. Unary calls reuse these objects, so a handler must not use one after its call
+/// has ended.</summary>
 public sealed class GrpcCall : ServerCallContext
 {
-    // What is kept of a stream whose client takes nothing.
+    // The number of bytes that a stream buffers when its client does not read.
     private const int LargeReplyBytes = 64 * 1024;
 
     private static readonly StringValues ContentType = "application/grpc";
@@ -29,37 +29,38 @@ public sealed class GrpcCall : ServerCallContext
     {
     }
 
-    /// <summary>Whether the client has set a time by which it wants the answer.</summary>
+    /// <summary>Whether the client has set a deadline.</summary>
     public bool HasDeadline => _cancellation.HasDeadline;
 
-    /// <summary>What is called.</summary>
+    /// <summary>The method being called.</summary>
     public GrpcMethod Called => Entry!.Method;
 
-    /// <summary>When the call began, as a timestamp of <see cref="Stopwatch"/>; 0 unless somebody observes
-    /// calls.</summary>
+    /// <summary>When the call began, as a <see cref="Stopwatch"/> timestamp; 0 if the server has no observer.
+    /// </summary>
     public long BegunAt { get; private set; }
 
-    /// <summary>When the work for the call was done, if its method knows: then its observer need not look at the clock.
-    /// A method says it before it answers.</summary>
+    /// <summary>When the call's work finished. A handler that knows the time sets this before it responds, which saves
+    /// the observer a clock read.</summary>
     public long DoneAt { get; set; }
 
-    /// <summary>The span of the call, if its observer has begun one.</summary>
+    /// <summary>The call's trace span, if the observer has started one.</summary>
     public Activity? Span { get; set; }
 
-    /// <summary>What the call has waited for among <see cref="WaitingCalls"/>, if it is asked again.</summary>
+    /// <summary>The object that the call waited for in <see cref="WaitingCalls"/>. Set when the handler runs again
+    /// after the wait.</summary>
     public object? WaitedFor { get; internal set; }
 
-    /// <summary>Bytes of the messages taken so far.</summary>
+    /// <summary>The total size of the messages received so far.</summary>
     public long ReceivedBytes { get; private set; }
 
-    /// <summary>Bytes of the messages given so far.</summary>
+    /// <summary>The total size of the messages sent so far.</summary>
     public long SentBytes { get; private set; }
 
-    /// <summary>Stands for the end of a call that waits among <see cref="WaitingCalls"/>. Whoever gets it must not
-    /// touch the call any more: another thread may be answering it.</summary>
+    /// <summary>A sentinel task that means the call was parked in <see cref="WaitingCalls"/>. Code that receives it
+    /// must not touch the call again, because another thread may already be handling it.</summary>
     internal static Task Waiting { get; } = new Task(static () => { });
 
-    /// <summary>What answers the call.</summary>
+    /// <summary>The handler of the call.</summary>
     internal MethodEntry? Entry { get; private set; }
 
     internal CallTransport Transport { get; } = new();
@@ -70,12 +71,12 @@ public sealed class GrpcCall : ServerCallContext
 
     internal CallShare Share { get; } = new();
 
-    /// <summary>Whether somebody awaits the end of the call, so that it cannot wait among
+    /// <summary>Whether the call's completion is being awaited. Such a call cannot be parked in
     /// <see cref="WaitingCalls"/>.</summary>
     internal bool IsAwaited { get; set; }
 
-    /// <summary>Whether the reply is so large that its client is to take most of it before the call ends: else it would
-    /// take memory that nobody counts.</summary>
+    /// <summary>Whether the call must stay open until the client has read most of the reply. Otherwise a large reply
+    /// would hold memory that the budget no longer counts.</summary>
     internal bool IsReplyLarge { get; private set; }
 
     protected override string MethodCore => Transport.Request.Path;
@@ -106,11 +107,12 @@ public sealed class GrpcCall : ServerCallContext
 
     protected override AuthContext AuthContextCore => Transport.Peer;
 
-    /// <summary>Looks one header up without making metadata of all of them.</summary>
+    /// <summary>Looks up one header without converting all headers to metadata.</summary>
     public bool TryGetHeader(string name, out StringValues value) =>
         Transport.Request.Headers.TryGetValue(name, out value);
 
-    /// <summary>Readies the call for its method. False: its headers are refused, and the call has ended.</summary>
+    /// <summary>Prepares the call for its handler. If the headers are invalid, ends the call and returns false.
+    /// </summary>
     internal bool TryBegin(MethodEntry entry, GrpcServerOptions options)
     {
         Entry = entry;
@@ -159,20 +161,20 @@ public sealed class GrpcCall : ServerCallContext
         return false;
     }
 
-    /// <summary>For who observes a call as it begins: <see cref="EndWith"/> may be called until it is told that the
-    /// call has ended.</summary>
+    /// <summary>Enables <see cref="EndWith"/>. An observer calls this when the call begins, and may end the call until
+    /// it is notified of the call's end.</summary>
     public void AllowEnding() => _cancellation.Allow(Transport);
 
-    /// <summary>Ends the call from outside of its method, which is cancelled, and whatever it says then. Any
-    /// thread's.</summary>
+    /// <summary>Cancels the handler and ends the call with the given status, regardless of what the handler returns.
+    /// Thread-safe.</summary>
     public void EndWith(Status status)
     {
         _endedWith = status;
         _cancellation.Cancel();
     }
 
-    /// <summary>Counts memory that the call is about to take for its answer, until that has left. False: there is no
-    /// room for it, and the call is to be refused.</summary>
+    /// <summary>Reserves memory for the response until it has been sent. Returns false if the budget is exhausted; the
+    /// call must then be rejected.</summary>
     public bool TryHold(long bytes) => Share.TryHold(bytes);
 
     internal T Deserialize<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> payload, string problem)
@@ -194,7 +196,7 @@ public sealed class GrpcCall : ServerCallContext
         Called.Counts.CountReceived(bytes);
     }
 
-    /// <summary>Ends the message in <see cref="Reply"/>; it leaves with the next flush.</summary>
+    /// <summary>Completes the message in <see cref="Reply"/>. The next flush sends it.</summary>
     internal void FinishReply()
     {
         bool isAllHere = !Reply.IsDeclared;
@@ -204,7 +206,7 @@ public sealed class GrpcCall : ServerCallContext
         Called.Counts.CountSent(bytes);
     }
 
-    /// <summary>Ends the call; what there is of a reply that was not finished is dropped.</summary>
+    /// <summary>Ends the call and discards any unfinished reply.</summary>
     internal void Finish(in Status status)
     {
         if (Reply.TryAbandon())
@@ -218,8 +220,8 @@ public sealed class GrpcCall : ServerCallContext
         }
     }
 
-    /// <summary>Ends the call as an exception asks.</summary>
-    /// <returns>The exception, if it is nobody's answer but a fault of the method.</returns>
+    /// <summary>Ends the call with the status that corresponds to an exception.</summary>
+    /// <returns>The exception if it is an unexpected failure of the handler; otherwise null.</returns>
     internal Exception? Fail(Exception fault)
     {
         bool isAnswer = TryTell(fault, out Status status);
@@ -243,7 +245,7 @@ public sealed class GrpcCall : ServerCallContext
     protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
         CallPropagationToken.Instance;
 
-    /// <summary>Says how the call ended: in trailers, or in the headers if nothing else has been sent.</summary>
+    /// <summary>Writes the status to the trailers, or to the headers if nothing has been sent yet.</summary>
     private void End(in Status status)
     {
         IHeaderDictionary target = Reply.HasSent || Transport.Response.HasStarted
@@ -285,7 +287,7 @@ public sealed class GrpcCall : ServerCallContext
         isGzip = name == Gzip.Name;
         if (isGzip)
         {
-            // Who sends gzip is answered in gzip, as gRPC for Go does.
+            // A gzip request gets a gzip response, as in grpc-go.
             Transport.Response.Headers.GrpcEncoding = Gzip.Name;
             Reply.Start(Transport.ResponseBody.Writer, compresses: true, patience);
             return true;

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Kv.Grpc;
 
-/// <summary>Where a server listens, and what secures the connections there; without it they are in clear.</summary>
+/// <summary>A listen address and its TLS settings. Without TLS settings, connections are plaintext.</summary>
 public sealed record GrpcEndPoint(EndPoint Address, IServerTls? Tls = null)
 {
     /// <summary>Whether a port with TLS also serves clients that do not start a handshake.</summary>

@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>A method that a server answers, and what has happened to it.</summary>
+/// <summary>Describes a method that the server offers, and holds its counters.</summary>
 public sealed class GrpcMethod
 {
     internal GrpcMethod(MethodType type, string service, string name)
@@ -25,7 +25,7 @@ public sealed class GrpcMethod
 
     public string Path { get; }
 
-    /// <summary>Whether its calls are never refused for load.</summary>
+    /// <summary>Whether this is a priority method, whose calls are never rejected because of load.</summary>
     public bool IsFirstInLine { get; internal set; }
 
     /// <summary>Whether its calls count for <see cref="Backpressure"/>.</summary>

@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>Serves gRPC, and plain HTTP beside it on the same ports. HTTP/2 is <see cref="Http2Server"/>'s, and
-/// HTTP/1.1 Kestrel's; from there it is one dictionary look-up to the method that answers.
+/// <summary>Serves gRPC and ordinary HTTP on the same ports. <see cref="Http2Server"/> handles HTTP/2 and Kestrel
+/// handles HTTP/1.1. Routing a call to its handler takes one dictionary lookup.
 /// <code>
 ///   var server = new GrpcServer(options);
 ///   server.Add(KV.BindService(service));
@@ -24,17 +24,18 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
     private CallApplication? _application;
     private Http2Server? _http2;
 
-    /// <summary>What to offer in the handshake of TLS.</summary>
+    /// <summary>The ALPN protocols to offer in the TLS handshake.</summary>
     public static IReadOnlyList<SslApplicationProtocol> TlsProtocols { get; } =
         [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
 
-    /// <summary>What is served, with what has happened to it so far.</summary>
+    /// <summary>The registered methods, with their counters.</summary>
     public IReadOnlyList<GrpcMethod> Methods => [.. _methods.Entries.Select(entry => entry.Method)];
 
-    /// <summary>Where the started server listens, in the order asked for.</summary>
+    /// <summary>The addresses that the started server is bound to, in the order in which they were requested.
+    /// </summary>
     public IReadOnlyList<EndPoint> EndPoints => [.. _ports.Select(port => port.EndPoint)];
 
-    /// <summary>Makes calls to what is served here, once the server has started.</summary>
+    /// <summary>An invoker for in-process calls to this server. Usable once the server has started.</summary>
     public LocalCallInvoker Local => new(this);
 
     internal CallApplication Application =>
@@ -47,26 +48,27 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
         service.BindService(_methods);
     }
 
-    /// <summary>Adds a unary method that works on bytes, in place of one of the same path if there is.</summary>
+    /// <summary>Adds a unary method that works on raw bytes. It replaces any method with the same path.</summary>
     public void AddUnary(string path, RawUnaryMethod method)
     {
         Invariant.Require(_kestrel is null);
         _methods.AddRaw(path, method);
     }
 
-    /// <summary>Sets what answers requests that are not gRPC, for who could not before the server was there.</summary>
+    /// <summary>Sets the handler for non-gRPC requests. Use this if the handler can only be created after the server.
+    /// </summary>
     public void AnswerPlainBy(PlainHttpMethod answer)
     {
         Invariant.Require(_kestrel is null);
         _plain = answer;
     }
 
-    /// <summary>Listens in clear.</summary>
-    /// <exception cref="IOException">Another process listens there.</exception>
+    /// <summary>Listens without TLS.</summary>
+    /// <exception cref="IOException">An address is already in use.</exception>
     public Task StartAsync(IEnumerable<EndPoint> endPoints, CancellationToken cancelled = default) =>
         StartAsync(endPoints.Select(endPoint => new GrpcEndPoint(endPoint)), cancelled);
 
-    /// <exception cref="IOException">Another process listens there, or nghttp2 is not installed.</exception>
+    /// <exception cref="IOException">An address is already in use, or nghttp2 is not installed.</exception>
     public async Task StartAsync(IEnumerable<GrpcEndPoint> endPoints, CancellationToken cancelled = default)
     {
         Invariant.Require(_kestrel is null);
@@ -97,8 +99,8 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes no more connections, tells the clients of those there are to go elsewhere (GOAWAY), lets the
-    /// calls under way end for as long as the grace lasts, and drops what is left.</summary>
+    /// <summary>Stops accepting connections and sends GOAWAY on the open ones. Calls in flight may finish during the
+    /// grace period; the rest are aborted.</summary>
     public async Task StopAsync(TimeSpan grace)
     {
         foreach (SortingPort port in _ports)

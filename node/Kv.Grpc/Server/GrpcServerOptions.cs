@@ -3,71 +3,71 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Grpc;
 
-/// <summary>What a server is made with; all of it fixed before it starts. The defaults are etcd's.</summary>
+/// <summary>The server's options, which cannot change after it starts. The defaults are etcd's.</summary>
 public sealed record GrpcServerOptions
 {
-    /// <summary>What the headers of one request may take, whichever HTTP it comes by.</summary>
+    /// <summary>The maximum total size of a request's headers, for both HTTP versions.</summary>
     internal const int HeadersMaxBytes = 64 * 1024;
 
-    /// <summary>The largest message taken, after decompression: etcd's 1.5 MiB of request and 512 KiB around
-    /// it.</summary>
+    /// <summary>The maximum size of a received message after decompression: etcd's request limit of 1.5 MiB plus 512
+    /// KiB of overhead.</summary>
     public int ReceiveMaxBytes { get; init; } = 1_572_864 + 524_288;
 
-    /// <summary>Calls under way at once on one connection; more are refused by HTTP/2. etcd sets no limit; this one is
-    /// far above what a client uses, and bounds what one that never reads its answers can pile up.</summary>
+    /// <summary>The maximum number of concurrent calls on one connection, enforced by HTTP/2. etcd has no limit. This
+    /// one is far above normal use, and bounds the backlog of a client that never reads its responses.</summary>
     public int StreamsPerConnectionMax { get; init; } = 100_000;
 
-    /// <summary>How long a connection may be silent before it is asked whether it lives.</summary>
+    /// <summary>How long a connection may be idle before the server pings it.</summary>
     public TimeSpan KeepAlivePingDelay { get; init; } = TimeSpan.FromHours(2);
 
-    /// <summary>How long it then has to answer.</summary>
+    /// <summary>How long the client has to answer a ping.</summary>
     public TimeSpan KeepAlivePingTimeout { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>How long a new connection has to show which protocol it speaks.</summary>
+    /// <summary>How long a new connection has to send the bytes that identify its protocol.</summary>
     public TimeSpan FirstBytesTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a client may take nothing of an answer that it is given piece by piece, before the call
-    /// ends.</summary>
+    /// <summary>How long a client may stop reading a response that is sent in chunks before the server ends the call.
+    /// </summary>
     public TimeSpan AnswerPatience { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>What a connection, and each of its calls, may send before the server has read any of it.</summary>
+    /// <summary>The flow-control window of a connection: how many bytes the client may send before the server reads
+    /// any.</summary>
     public int ConnectionWindowBytes { get; init; } = 4 * 1024 * 1024;
 
     public int StreamWindowBytes { get; init; } = 1024 * 1024;
 
-    /// <summary>Runs what follows a socket's completion on the thread that completed it. It saves a hop, and demands
-    /// that no method of a service blocks.</summary>
+    /// <summary>Runs socket continuations on the I/O thread. This saves a thread switch, but handlers must then never
+    /// block.</summary>
     public bool RunInlineOnIoThreads { get; init; }
 
-    /// <summary>Asked before each call whether it may begin; what is not OK is its answer. By default all
-    /// may.</summary>
+    /// <summary>Called before each call. A status other than OK rejects the call with that status. By default all calls
+    /// are admitted.</summary>
     public Func<GrpcMethod, Status>? Admission { get; init; }
 
-    /// <summary>Asked before a call that may begin is answered: what it is to wait for first, or null. A call whose
-    /// wait ends in cancellation is cancelled. By default none waits.</summary>
+    /// <summary>Returns a task that an admitted call must wait for before its handler runs, or null. If the task is
+    /// cancelled, so is the call. By default no call waits.</summary>
     public Func<GrpcCall, Task?>? Hold { get; init; }
 
-    /// <summary>What calls may hold; by default they may hold whatever they like. Local calls count too.</summary>
+    /// <summary>Limits the memory of calls in flight, including in-process calls. Unlimited by default.</summary>
     public CallBudget? Budget { get; init; }
 
-    /// <summary>Which methods the budget is not for: those that keep the cluster alive, or take load off it. Asked once
-    /// for each.</summary>
+    /// <summary>Selects the priority methods, which the budget never rejects: those that keep the cluster alive or
+    /// reduce its load. Called once per method.</summary>
     public Func<GrpcMethod, bool>? IsFirstInLine { get; init; }
 
-    /// <summary>When requests are left unread for a while; by default never.</summary>
+    /// <summary>Decides when to pause reading requests. By default reading is never paused.</summary>
     public Backpressure? Backpressure { get; init; }
 
-    /// <summary>Answers all requests that are not gRPC; without it they get 404.</summary>
+    /// <summary>Handles all non-gRPC requests. If null, they get 404.</summary>
     public PlainHttpMethod? PlainHttp { get; init; }
 
-    /// <summary>Where Kestrel logs what it does with connections; nowhere by default, which is also the
-    /// fastest.</summary>
+    /// <summary>Receives Kestrel's connection logs. Off by default, which is fastest.</summary>
     public ILoggerFactory? Logs { get; init; }
 
-    /// <summary>Is told of every call; nobody by default.</summary>
+    /// <summary>An optional observer that is notified of every call.</summary>
     public ICallObserver? Observer { get; init; }
 
-    /// <summary>Is told of each exception that a method let through and that is neither an
-    /// <see cref="RpcException"/> nor a cancellation. The client is told only that there was one.</summary>
+    /// <summary>Called when a handler throws anything other than an <see cref="RpcException"/> or a cancellation. The
+    /// client gets only a generic error.</summary>
     public Action<string, Exception>? Faulted { get; init; }
 }

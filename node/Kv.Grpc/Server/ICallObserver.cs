@@ -2,13 +2,13 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>Is told of each call as it begins and as it ends, for metrics and log lines, and may refuse it. It is asked
-/// on the thread that serves the call, so it must be quick and must not block.</summary>
+/// <summary>Observes the start and end of each call for metrics and logs, and may reject a call. It runs on the thread
+/// that serves the call, so it must be fast and must not block.</summary>
 public interface ICallObserver
 {
-    /// <summary>The call is about to reach its method. Anything but OK ends it with that.</summary>
+    /// <summary>Called before the handler. A status other than OK ends the call with that status.</summary>
     Status OnBegun(GrpcCall call);
 
-    /// <summary>The call has ended; what it sent may still be on its way.</summary>
+    /// <summary>Called when the call has ended. The response may not have reached the client yet.</summary>
     void OnEnded(GrpcCall call, StatusCode code);
 }

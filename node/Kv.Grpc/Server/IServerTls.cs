@@ -4,15 +4,17 @@ using System.Security.Authentication;
 
 namespace Kv.Grpc;
 
-/// <summary>What secures the connections of a port. It is asked for each of them, so certificates can be replaced while
-/// the server runs, and judges who may come in.</summary>
+/// <summary>Provides TLS for a port and decides which clients to accept. It is called for each connection, so
+/// certificates can be replaced while the server runs.</summary>
 public interface IServerTls
 {
-    /// <summary>Shakes hands on a new connection. <see cref="GrpcServer.TlsProtocols"/> are to be offered.</summary>
-    /// <param name="connection">Stays open when the result, or what failed to become one, is disposed of.</param>
-    /// <exception cref="AuthenticationException">The client is refused.</exception>
+    /// <summary>Performs the TLS handshake on a new connection. Must offer <see cref="GrpcServer.TlsProtocols"/>.
+    /// </summary>
+    /// <param name="connection">Must be left open when the TLS stream is disposed, even after a failed handshake.
+    /// </param>
+    /// <exception cref="AuthenticationException">The client was rejected.</exception>
     Task<SslStream> AuthenticateAsync(Stream connection, EndPoint? remote, CancellationToken cancelled);
 
-    /// <summary>Is told of a connection that did not come so far.</summary>
+    /// <summary>Reports a connection that was rejected before it completed the handshake.</summary>
     void OnRefused(EndPoint? remote, string reason);
 }

@@ -12,13 +12,14 @@ using Microsoft.Extensions.Options;
 
 namespace Kv.Grpc;
 
-/// <summary>Puts Kestrel together. Only its own container can: made by hand it gets a memory pool that allocates every
-/// buffer anew. Nothing of that container is used once the server runs.</summary>
+/// <summary>Builds Kestrel through its dependency injection container. Constructed directly, Kestrel gets a memory pool
+/// that never reuses buffers. The container is not used once the server runs.</summary>
 internal sealed class KestrelHost : IAsyncDisposable
 {
     private const int TcpKeepAliveSeconds = 15; // Go's default
 
-    // For ever, that is; what Kestrel itself makes of an infinite time overflows and ends idle connections at once.
+    // Effectively infinite. An infinite timeout overflows inside Kestrel, which then closes idle connections
+    // immediately.
     private static readonly TimeSpan IdleMax = TimeSpan.FromDays(3650);
 
     private readonly WebApplication _container;
@@ -53,8 +54,8 @@ internal sealed class KestrelHost : IAsyncDisposable
         transport.CreateBoundListenSocket = Listen;
     }
 
-    // Connections are never closed for being idle, so those whose client has vanished must be found out by the kernel.
-    // What it is told of the listening socket holds for those accepted from it.
+    // Idle connections are never closed, so TCP keepalive has to detect dead clients. Accepted sockets inherit these
+    // options from the listening socket.
     private static Socket Listen(EndPoint endPoint)
     {
         if (endPoint is UnixDomainSocketEndPoint file)
@@ -74,14 +75,15 @@ internal sealed class KestrelHost : IAsyncDisposable
     {
         settings.AddServerHeader = false;
 
-        // Go passes on what is not UTF-8 for the method to judge; so Latin-1, in which every byte is a letter.
+        // Go passes headers that are not valid UTF-8 on to the handler. Latin-1 does the same here, because it accepts
+        // every byte.
         settings.RequestHeaderEncodingSelector = _ => Encoding.Latin1;
         settings.ResponseHeaderEncodingSelector = _ => Encoding.Latin1;
 
         KestrelServerLimits limits = settings.Limits;
-        limits.MaxRequestBodySize = null; // streams have no end; messages have a limit of their own
+        limits.MaxRequestBodySize = null; // streams are endless; each message has its own limit
         limits.MinRequestBodyDataRate = null; // a watch may be silent for days
-        limits.MinResponseDataRate = null; // and its client slow: that costs a few buffers, and nobody but itself
+        limits.MinResponseDataRate = null; // a slow client costs only a few buffers
         limits.KeepAliveTimeout = IdleMax;
         limits.MaxRequestHeadersTotalSize = GrpcServerOptions.HeadersMaxBytes;
     }

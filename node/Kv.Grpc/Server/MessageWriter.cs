@@ -4,11 +4,11 @@ using Kv.Grpc.Wire;
 
 namespace Kv.Grpc;
 
-/// <summary>Takes the bytes of one message straight into the pipe of the response. The message's length goes before it
-/// and is usually known only after it, so room is left for the prefix and filled in at the end; nothing has left by
-/// then, as the pipe is not flushed.
-/// A message too large to be held is announced by <see cref="DeclareLength"/>: its prefix then goes first, and
-/// <see cref="FlushAsync"/> lets what there is leave and waits until the client has made room for more.</summary>
+/// <summary>Writes one message directly into the response pipe. The length is usually known only at the end, so the
+/// writer reserves space for the prefix and fills it in before the pipe is flushed.
+///
+/// For a message that is too large to buffer, call <see cref="DeclareLength"/> first. <see cref="FlushAsync"/> then
+/// sends the part written so far and waits until the client can accept more.</summary>
 public sealed class MessageWriter : IBufferWriter<byte>
 {
     private const int ChunkBytes = 512;
@@ -27,12 +27,12 @@ public sealed class MessageWriter : IBufferWriter<byte>
 
     internal MessageWriter() => Context = new WritingContext(this);
 
-    /// <summary>Bytes of the message so far.</summary>
+    /// <summary>The number of message bytes written so far.</summary>
     public long Length => _taken + _used - (_prefix.IsEmpty ? 0 : MessageFrame.PrefixBytes);
 
     internal WritingContext Context { get; }
 
-    /// <summary>Whether the pipe has had anything of this call.</summary>
+    /// <summary>Whether any bytes of this call have been committed to the pipe.</summary>
     internal bool HasSent { get; private set; }
 
     internal bool IsDeclared => _declared != Undeclared;
@@ -52,21 +52,21 @@ public sealed class MessageWriter : IBufferWriter<byte>
         _used += count;
     }
 
-    /// <summary>Says how long the message will be, before any of it is written.</summary>
+    /// <summary>Announces the length of the message. Must be called before any of it is written.</summary>
     public void DeclareLength(long bytes)
     {
         Invariant.Require(Length == 0 && bytes is >= 0 and <= uint.MaxValue);
         if (_compresses)
-            return; // the compressed length is the one that counts, and is not known before all is there
+            return; // the prefix needs the compressed length, which is not known yet
 
         _ = GetMemory();
         MessageFrame.WritePrefix(_prefix.Span, isCompressed: false, (uint)bytes);
         _declared = bytes;
     }
 
-    /// <summary>Lets go what has been written of a message of declared length. Completes when the client has taken
-    /// enough of it; throws if it has gone away, or takes nothing for too long: whatever the rest of the message lies
-    /// in is held for it.</summary>
+    /// <summary>Sends the written part of a message of declared length, and waits until the client has read enough of
+    /// it. Throws if the client disconnects or stalls for too long, because the source of the remaining bytes is held
+    /// in the meantime.</summary>
     public async ValueTask FlushAsync()
     {
         Invariant.Require(IsDeclared || _compresses);
@@ -75,7 +75,7 @@ public sealed class MessageWriter : IBufferWriter<byte>
 
         HandOver();
         CancellationTokenSource waiting = _waiting ?? new CancellationTokenSource();
-        _waiting = null; // until it is known that it was not needed
+        _waiting = null; // put back for reuse only if it does not fire
         waiting.CancelAfter(_patience);
         FlushResult flushed = await _pipe!.FlushAsync(waiting.Token);
         if (flushed.IsCompleted || !waiting.TryReset())
@@ -83,9 +83,9 @@ public sealed class MessageWriter : IBufferWriter<byte>
         _waiting = waiting;
     }
 
-    /// <param name="pipe">Where the bytes go.</param>
+    /// <param name="pipe">The response pipe.</param>
     /// <param name="compresses">Whether messages are compressed.</param>
-    /// <param name="patience">How long a client may take nothing of a message that it is given piece by piece.</param>
+    /// <param name="patience">How long a client may stop reading a message that is sent in chunks.</param>
     internal void Start(PipeWriter pipe, bool compresses, TimeSpan patience)
     {
         _pipe = pipe;
@@ -97,7 +97,7 @@ public sealed class MessageWriter : IBufferWriter<byte>
             _staging = new ArrayBufferWriter<byte>();
     }
 
-    /// <summary>Ends the message and gives its bytes to the pipe. Returns its length before compression.</summary>
+    /// <summary>Completes the message and commits it to the pipe. Returns its uncompressed length.</summary>
     internal long Finish()
     {
         if (_prefix.IsEmpty)
@@ -119,7 +119,7 @@ public sealed class MessageWriter : IBufferWriter<byte>
         return length;
     }
 
-    /// <summary>Takes back what has been written, if the pipe has nothing of it yet.</summary>
+    /// <summary>Discards the message. Returns false if part of it is already committed to the pipe.</summary>
     internal bool TryDiscard()
     {
         if (_taken > 0 && !_compresses)
@@ -129,8 +129,8 @@ public sealed class MessageWriter : IBufferWriter<byte>
         return true;
     }
 
-    /// <summary>Gives the message up so that the call can end with another status than OK. False: the client has been
-    /// promised bytes that will not come, and only a reset can end the call.</summary>
+    /// <summary>Abandons the message so that the call can end with an error status. Returns false if the declared
+    /// length has already been sent; the stream must then be reset.</summary>
     internal bool TryAbandon()
     {
         if (TryDiscard())
@@ -138,8 +138,8 @@ public sealed class MessageWriter : IBufferWriter<byte>
         if (IsDeclared)
             return false;
 
-        // The pipe has part of it and keeps what it has. As a message it is whole, and a client takes no message from
-        // a unary call that failed.
+        // Bytes in the pipe cannot be taken back, so frame them as a complete message. Clients ignore the message of a
+        // failed unary call.
         MessageFrame.WritePrefix(_prefix.Span, isCompressed: false, checked((uint)Length));
         HandOver();
         Clear();

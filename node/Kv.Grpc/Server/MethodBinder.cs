@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>Is told the methods of services by the generated code, and keeps what will answer them.</summary>
+/// <summary>Collects the methods and handlers that generated service code registers.</summary>
 internal sealed class MethodBinder(Action<string, Exception>? faulted) : ServiceBinderBase
 {
     private readonly List<MethodEntry> _entries = [];
@@ -30,8 +30,7 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
         DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
         Add(new DuplexStreamingEntry<TRequest, TResponse>(Describe(method), method, Given(handler), faulted));
 
-    /// <summary>The later of two additions of a path that were made so is dropped: a raw method stands in for one of a
-    /// whole service.</summary>
+    /// <summary>Adds a raw handler, which replaces a service's handler for the same path.</summary>
     public void AddRaw(string path, RawUnaryMethod answer)
     {
         int slash = path.LastIndexOf('/');

@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>The methods of a server by their paths; fixed when it starts.</summary>
+/// <summary>Maps paths to methods. Built once, when the server starts.</summary>
 internal sealed class MethodTable
 {
     private readonly FrozenDictionary<string, MethodEntry> _byPath;
@@ -17,7 +17,7 @@ internal sealed class MethodTable
 
     public MethodEntry? Find(string path) => _byPath.GetValueOrDefault(path);
 
-    /// <summary>Why there is no such method, in the words of gRPC for Go.</summary>
+    /// <summary>Returns the status for an unknown path, with the same text as grpc-go.</summary>
     public Status Missing(string path)
     {
         int slash = path.LastIndexOf('/');

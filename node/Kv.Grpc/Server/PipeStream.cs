@@ -2,8 +2,8 @@ using System.IO.Pipelines;
 
 namespace Kv.Grpc;
 
-/// <summary>Both directions of a transport as the one stream that SslStream wants. Closing it leaves them
-/// open.</summary>
+/// <summary>Adapts a duplex pipe to the single stream that SslStream needs. Closing the stream leaves the pipe open.
+/// </summary>
 internal sealed class PipeStream(IDuplexPipe transport) : Stream
 {
     private readonly Stream _input = transport.Input.AsStream(leaveOpen: true);

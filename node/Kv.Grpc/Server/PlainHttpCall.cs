@@ -9,9 +9,8 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Grpc;
 
-/// <summary>One plain HTTP request and its response, over HTTP/1.1 or HTTP/2. Both bodies are pipes: whoever flushes
-/// the response as it goes and never reads the request to its end has a stream in each direction. The response ends
-/// when the method does.</summary>
+/// <summary>A non-gRPC request and its response, over HTTP/1.1 or HTTP/2. Both bodies are pipes, so a handler can
+/// stream in both directions at once. The response ends when the handler returns.</summary>
 public sealed class PlainHttpCall
 {
     private readonly CallTransport _transport;
@@ -27,10 +26,10 @@ public sealed class PlainHttpCall
 
     public string Method => _transport.Request.Method;
 
-    /// <summary>Decoded; begins with a slash.</summary>
+    /// <summary>The decoded path, with a leading slash.</summary>
     public string Path => _transport.Request.Path;
 
-    /// <summary>As it came, without the question mark.</summary>
+    /// <summary>The raw query string, without the question mark.</summary>
     public string QueryText => _transport.Request.QueryString.TrimStart('?');
 
     public string Protocol => _transport.Request.Protocol;
@@ -49,17 +48,17 @@ public sealed class PlainHttpCall
         set => _transport.Response.StatusCode = value;
     }
 
-    /// <summary>Whether status and headers have left.</summary>
+    /// <summary>Whether the status and headers have been sent.</summary>
     public bool HasStarted => _transport.Response.HasStarted;
 
     public IHeaderDictionary ResponseHeaders => _transport.Response.Headers;
 
     public PipeWriter ResponseBody => _transport.ResponseBody.Writer;
 
-    /// <summary>Fires when the client has gone.</summary>
+    /// <summary>Fires when the client disconnects.</summary>
     public CancellationToken Cancelled => _transport.Lifetime.RequestAborted;
 
-    /// <summary>Of the connection: certificates, addresses and the like.</summary>
+    /// <summary>Features of the connection, such as certificates and addresses.</summary>
     public IFeatureCollection Features => _transport.Features!;
 
     public EndPoint? RemoteEndPoint =>
@@ -67,7 +66,7 @@ public sealed class PlainHttpCall
             ? new IPEndPoint(address, connection.RemotePort)
             : null;
 
-    /// <summary>All values of a name in the query, decoded; none if it is not there.</summary>
+    /// <summary>Returns the decoded values of a query parameter; empty if it is missing.</summary>
     public StringValues Query(string name)
     {
         _query ??= QueryHelpers.ParseQuery(_transport.Request.QueryString);
@@ -93,8 +92,8 @@ public sealed class PlainHttpCall
         }
     }
 
-    /// <summary>Counts memory that the request is about to take, until it is let go or the response has ended. False:
-    /// there is no room for it, and the request is to be refused.</summary>
+    /// <summary>Reserves memory until it is released or the response ends. Returns false if the budget is exhausted;
+    /// the request must then be rejected.</summary>
     public bool TryHold(long bytes)
     {
         if (_budget?.TryHold(bytes, _transport.Load) == false)
@@ -109,7 +108,6 @@ public sealed class PlainHttpCall
         _budget?.LetGo(bytes, _transport.Load);
     }
 
-    /// <summary>Answers with a text.</summary>
     public ValueTask WriteAsync(int statusCode, string contentType, string text) =>
         WriteAsync(statusCode, contentType, Encoding.UTF8.GetBytes(text));
 
@@ -122,9 +120,9 @@ public sealed class PlainHttpCall
             await ResponseBody.WriteAsync(body, Cancelled);
     }
 
-    /// <summary>Breaks the response off so that the client cannot take it for whole.</summary>
+    /// <summary>Aborts the response, so that the client does not treat it as complete.</summary>
     public void Abort() => _transport.Reset();
 
-    /// <summary>Nothing of the request is left.</summary>
+    /// <summary>Releases the request's remaining reservations.</summary>
     internal void End() => LetGo(Volatile.Read(ref _held));
 }

@@ -3,8 +3,8 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>Answers a unary call from the bytes of the request, which lie in the receive buffer and are valid until the
-/// answer is complete, by writing the bytes of the reply. With another status than OK the reply is dropped.</summary>
+/// <summary>Handles a unary call on raw bytes. The request points into the receive buffer and is valid until the
+/// handler completes. If the handler returns a status other than OK, its reply is discarded.</summary>
 public delegate ValueTask<Status> RawUnaryMethod(
     ReadOnlySequence<byte> request,
     GrpcCall call,

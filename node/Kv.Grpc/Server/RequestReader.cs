@@ -5,8 +5,8 @@ using Kv.Grpc.Wire;
 
 namespace Kv.Grpc;
 
-/// <summary>Finds messages in the body of a request. A message is shown where it lies in the receive buffer and stays
-/// valid until <see cref="Release"/>, which gives its room back to the client.</summary>
+/// <summary>Reads gRPC messages from a request body without copying them. A message is valid until
+/// <see cref="Release"/>, which frees its space in the receive buffer.</summary>
 internal sealed class RequestReader
 {
     private PipeReader? _body;
@@ -17,7 +17,7 @@ internal sealed class RequestReader
     private bool _isHeld;
     private long _counted;
 
-    /// <summary>The message taken last, until <see cref="Release"/>.</summary>
+    /// <summary>The last message read. Valid until <see cref="Release"/>.</summary>
     public ReadOnlySequence<byte> Message { get; private set; }
 
     public void Start(PipeReader body, MessageLimits limits, CallBudget? budget, CallShare share)
@@ -30,8 +30,9 @@ internal sealed class RequestReader
         _counted = 0;
     }
 
-    /// <summary>The one message of a call whose client sends one, if it has all come already.</summary>
-    /// <exception cref="RpcException">There is none, or more than one, or it is not well formed.</exception>
+    /// <summary>Reads the request of a call that must have exactly one. Returns false if it has not fully arrived.
+    /// </summary>
+    /// <exception cref="RpcException">The message is missing or malformed, or there is more than one.</exception>
     public bool TryReadOnly(out ReadOnlySequence<byte> message)
     {
         if (TryRead(out ReadResult read))
@@ -50,7 +51,7 @@ internal sealed class RequestReader
         }
     }
 
-    /// <summary>The next message of many; null after the last.</summary>
+    /// <summary>Reads the next message of a stream. Returns null at the end.</summary>
     public async ValueTask<ReadOnlySequence<byte>?> ReadNextAsync(CancellationToken cancelled)
     {
         while (true)
@@ -83,14 +84,14 @@ internal sealed class RequestReader
         }
         catch (IOException)
         {
-            // The client has gone, as the next read will tell; the message is here all the same.
+            // The client disconnected after the message arrived. The next read reports that.
         }
     }
 
-    // A body that cannot be read is a client that has gone, and that is a cancellation to whoever waits for it.
+    // A read error means that the client disconnected. Handlers see it as a cancellation.
     private static OperationCanceledException Gone(IOException fault) => new("The client disconnected.", fault);
 
-    // A caller without a connection has no body to break: it cancels what waits here. Every later read is to end so
+    // An in-process caller cancels a call by cancelling the pending read. Cancel again so that all later reads fail
     // too.
     private OperationCanceledException GivenUp(in ReadResult read)
     {
@@ -140,8 +141,8 @@ internal sealed class RequestReader
         }
     }
 
-    // The message is taken only with the end of the stream behind it: with most clients they come in one frame, and
-    // ending a call whose client has not ended its side would cost a RST_STREAM.
+    // Wait for the end of the stream before returning the message. Most clients send both in one frame, and finishing a
+    // call before the client has closed its side costs an RST_STREAM.
     private bool TryTakeOnly(in ReadResult read, out ReadOnlySequence<byte> message)
     {
         message = default;
@@ -192,14 +193,14 @@ internal sealed class RequestReader
         return Message;
     }
 
-    // A message of which the beginning has come: whether there is room for it is known before the rest is let in.
+    // Reserves budget as soon as the length prefix has arrived, before the rest of the message is buffered.
     private void Announce(in ReadOnlySequence<byte> buffer)
     {
         if (_counted == 0 && MessageFrame.TryReadLength(buffer, _limits, out uint length))
             Count(length);
     }
 
-    // Also called for what was announced; then there is nothing left to count.
+    // Does nothing if the bytes were already reserved when the prefix arrived.
     private void Count(long bytes)
     {
         long more = bytes - _counted;

@@ -2,8 +2,8 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>The messages of a client that sends many. A call that is given up ends it with an
-/// <see cref="OperationCanceledException"/>, whatever gave it up.</summary>
+/// <summary>Reads the messages of a request stream. If the call is cancelled for any reason, reads throw
+/// <see cref="OperationCanceledException"/>.</summary>
 internal sealed class RequestStream<T>(GrpcCall call, Marshaller<T> marshaller) : IAsyncStreamReader<T>, IDisposable
     where T : class
 {

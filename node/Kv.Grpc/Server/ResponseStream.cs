@@ -3,13 +3,13 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>The messages of a server that sends many. A write completes when the client has made room for more, so at
-/// most one message of a slow client waits here. Writing to a client that has gone throws
+/// <summary>Writes the messages of a response stream. A write completes when the client can accept more, so at most one
+/// message waits here for a slow client. Writing to a disconnected client throws
 /// <see cref="OperationCanceledException"/>.</summary>
 internal sealed class ResponseStream<T>(GrpcCall call, Marshaller<T> marshaller) : IServerStreamWriter<T>, IDisposable
     where T : class
 {
-    // What is written with BufferHint may wait for company, up to this much.
+    // Messages written with BufferHint are buffered up to this total size.
     private const int HintedMaxBytes = 32 * 1024;
 
     private bool _isWriting;
@@ -56,7 +56,7 @@ internal sealed class ResponseStream<T>(GrpcCall call, Marshaller<T> marshaller)
         finally
         {
             if (!isWhole && !call.Reply.TryDiscard())
-                call.Transport.Reset(); // half a message is in the stream, and nothing can follow it
+                call.Transport.Reset(); // a partial message has corrupted the stream
         }
     }
 

@@ -9,12 +9,11 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace Kv.Grpc;
 
-/// <summary>A connection whose handshake is done: to Kestrel it is one like any other, only that it bears the features
-/// by which Kestrel tells https, and that its end is said in TLS too, so that the client can tell it from one that was
-/// cut.</summary>
+/// <summary>A connection that has completed its TLS handshake. It has the features by which Kestrel recognizes https.
+/// On close it sends close_notify, so that the client can tell a clean close from a broken connection.</summary>
 internal sealed class SecuredConnection : ConnectionContext, ITlsConnectionFeature, ITlsApplicationProtocolFeature
 {
-    // What fits into one record of TLS: less makes more records, each sent on its own.
+    // The maximum payload of a TLS record. A smaller buffer would produce more records and more sends.
     private const int BufferBytes = 16 * 1024;
 
     private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(5);
@@ -38,8 +37,8 @@ internal sealed class SecuredConnection : ConnectionContext, ITlsConnectionFeatu
 
     public X509Certificate2? ClientCertificate { get; set; }
 
-    /// <summary>What was agreed on in the handshake; empty if the client did not ask, until it is known by
-    /// <see cref="Speaks"/>.</summary>
+    /// <summary>The protocol negotiated by ALPN. If the client did not use ALPN, it is empty until <see cref="Speaks"/>
+    /// sets it.</summary>
     public ReadOnlyMemory<byte> ApplicationProtocol { get; private set; }
 
     public bool? IsHttp2 => ApplicationProtocol.IsEmpty
@@ -98,7 +97,7 @@ internal sealed class SecuredConnection : ConnectionContext, ITlsConnectionFeatu
         }
         catch (TimeoutException)
         {
-            _plain.Abort(); // it does not read what was sent to it, so it will not read this either
+            _plain.Abort(); // the client is not reading, so skip close_notify
             await farewell;
         }
 
@@ -119,7 +118,7 @@ internal sealed class SecuredConnection : ConnectionContext, ITlsConnectionFeatu
         catch (Exception fault) when (fault is IOException or OperationCanceledException
             or InvalidOperationException or AuthenticationException)
         {
-            // It has gone already.
+            // The client has already disconnected.
         }
     }
 }

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Kv.Grpc;
 
-/// <summary>The half of a port that speaks HTTP/1.1, as Kestrel is told of it.</summary>
+/// <summary>The endpoint under which Kestrel binds to the HTTP/1.1 connections of a shared port.</summary>
 internal sealed class SortedEndPoint(SortingPort port) : EndPoint
 {
     public SortingPort Port => port;

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Grpc;
 
-/// <summary>The half of a port that speaks HTTP/1.1, as Kestrel accepts from it.</summary>
+/// <summary>The listener from which Kestrel accepts the HTTP/1.1 connections of a shared port.</summary>
 internal sealed class SortedListener(SortedEndPoint half) : IConnectionListener
 {
     public EndPoint EndPoint => half;
@@ -11,7 +11,7 @@ internal sealed class SortedListener(SortedEndPoint half) : IConnectionListener
     public ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
         half.Port.NextAsync(isHttp2: false, cancellationToken);
 
-    // The port belongs to both halves and is unbound and disposed of by who made it.
+    // The port is shared with HTTP/2, so the server that created it unbinds and disposes it.
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default) => ValueTask.CompletedTask;
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Grpc;
 
-/// <summary>Gives Kestrel the halves of ports that it asks for by their end points.</summary>
+/// <summary>Creates Kestrel's listeners for ports that it shares with HTTP/2.</summary>
 internal sealed class SortedListenerFactory : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     public bool CanBind(EndPoint endpoint) => endpoint is SortedEndPoint;

@@ -9,10 +9,9 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Grpc;
 
-/// <summary>A port that serves HTTP/1.1 and HTTP/2 at once. Without TLS nothing tells beforehand which of them a client
-/// will speak; but the first bytes do tell, as no HTTP/1 request begins with <c>PRI</c>. So each connection is looked
-/// at, without taking a byte from it, and then given to one of two servers. With TLS the handshake comes first; it
-/// tells the protocol too, unless the client leaves it open.
+/// <summary>Serves HTTP/1.1 and HTTP/2 on one port. It peeks at the first bytes of each connection and passes the
+/// connection to the matching server; only HTTP/2 begins with <c>PRI</c>. With TLS the handshake comes first, and ALPN
+/// decides if the client uses it.
 /// <code>
 ///                                     first bytes   ┌─ "PRI" ──► Http2Server
 ///   socket ─ accept ─ (handshake) ─────────────────►┤
@@ -21,11 +20,12 @@ namespace Kv.Grpc;
 internal sealed class SortingPort(
     IConnectionListenerFactory sockets, GrpcEndPoint wanted, TimeSpan firstBytesTimeout) : IAsyncDisposable
 {
-    // Both accept as fast as connections come; if one ever does not, those already told apart wait here and those after
-    // them in the backlog of the socket.
+    // Both servers normally accept immediately. If one falls behind, this many classified connections queue here, and
+    // later ones wait in the socket's backlog.
     private const int AcceptedMax = 1024;
 
-    // For who takes a port with TLS for one without: a browser shows it, gRPC for Go says that it looks like HTTP/1.
+    // The response to plaintext requests on a TLS port. A browser displays it; grpc-go reports that it looks like
+    // HTTP/1.
     private static readonly byte[] InClear = RefusalInClear("This port requires TLS: use https.\n");
 
     private readonly Channel<ConnectionContext> _http1 = Channel.CreateBounded<ConnectionContext>(AcceptedMax);
@@ -36,10 +36,10 @@ internal sealed class SortingPort(
     private IConnectionListener? _listener;
     private Task _accepting = Task.CompletedTask;
 
-    /// <summary>Where it listens: with the port that was given if any would do.</summary>
+    /// <summary>The bound address. If port 0 was requested, it has the port that the system assigned.</summary>
     public EndPoint EndPoint => _listener?.EndPoint ?? wanted.Address;
 
-    /// <exception cref="IOException">Another process listens there, or nobody can.</exception>
+    /// <exception cref="IOException">The address is in use or cannot be bound.</exception>
     public async Task BindAsync(CancellationToken cancelled)
     {
         try
@@ -54,7 +54,8 @@ internal sealed class SortingPort(
         _accepting = AcceptAsync(_listener);
     }
 
-    /// <summary>The next connection of a protocol; null when there will be no more.</summary>
+    /// <summary>Returns the next connection that uses the given protocol, or null after the port has been unbound.
+    /// </summary>
     public async ValueTask<ConnectionContext?> NextAsync(bool isHttp2, CancellationToken cancelled)
     {
         ChannelReader<ConnectionContext> reader = (isHttp2 ? _http2 : _http1).Reader;
@@ -67,7 +68,7 @@ internal sealed class SortingPort(
         return null;
     }
 
-    /// <summary>Takes no more connections, and drops those that have not shown what they speak.</summary>
+    /// <summary>Stops accepting connections, and closes those whose protocol is not known yet.</summary>
     public async Task UnbindAsync()
     {
         await _stop.CancelAsync();
@@ -133,7 +134,7 @@ internal sealed class SortingPort(
         }
         catch (AuthenticationException)
         {
-            await connection.DisposeAsync(); // not aborted: it is to learn of it
+            await connection.DisposeAsync(); // close gracefully so that the client sees the error
         }
         catch (Exception)
         {
@@ -149,7 +150,7 @@ internal sealed class SortingPort(
     private async Task<ConnectionContext> SecureAsync(
         ConnectionContext plain, IServerTls tls, CancellationToken cancelled)
     {
-        await Task.Yield(); // handshakes cost; others are waiting to be accepted
+        await Task.Yield(); // keep the expensive handshake out of the accept loop
         (bool areTls, bool areText) = await FirstBytes.AreTlsAsync(plain.Transport.Input, cancelled);
         if (areTls)
         {

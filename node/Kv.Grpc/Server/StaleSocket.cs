@@ -2,15 +2,15 @@ using System.Net.Sockets;
 
 namespace Kv.Grpc;
 
-/// <summary>A socket in the file system outlives the process that made it, and nobody can listen there again until it
-/// is removed.</summary>
+/// <summary>Removes leftover Unix socket files. Such a file outlives its process and prevents binding to the same path.
+/// </summary>
 internal static class StaleSocket
 {
-    /// <summary>Removes the file if nobody listens there. One with something in it is no socket, and is left for
-    /// binding to fail on.</summary>
+    /// <summary>Removes the file if no process listens on it. A non-empty file is not a socket, so it is kept and the
+    /// bind fails.</summary>
     public static void Remove(UnixDomainSocketEndPoint endPoint)
     {
-        const char FirstOfAbstractName = '@'; // those are in no file system, and end with their process
+        const char FirstOfAbstractName = '@'; // abstract sockets have no file
         string path = endPoint.ToString();
         if (path.Length == 0 || path[0] == FirstOfAbstractName)
             return;

@@ -4,7 +4,7 @@ using Grpc.Core;
 
 namespace Kv.Grpc;
 
-/// <summary>What the four kinds of methods with message types have in common.</summary>
+/// <summary>The base class of handlers that use typed messages, for all four call types.</summary>
 internal abstract class TypedEntry<TRequest, TResponse>(
     GrpcMethod method,
     Method<TRequest, TResponse> types,
@@ -29,7 +29,7 @@ internal abstract class TypedEntry<TRequest, TResponse>(
         }
     }
 
-    /// <summary>Does all but send the status.</summary>
+    /// <summary>Handles the call, except for sending the status.</summary>
     protected abstract Task AnswerAsync(GrpcCall call);
 
     protected async ValueTask<TRequest> ReadRequestAsync(GrpcCall call)
@@ -40,8 +40,7 @@ internal abstract class TypedEntry<TRequest, TResponse>(
         return request;
     }
 
-    /// <summary>Puts the one answer of a call whose server sends one; none if the method has set another
-    /// status.</summary>
+    /// <summary>Writes the call's single response, unless the handler has set an error status.</summary>
     protected void WriteResponse(GrpcCall call, TResponse response)
     {
         if (call.Status.StatusCode != StatusCode.OK)

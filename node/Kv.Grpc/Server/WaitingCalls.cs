@@ -3,21 +3,22 @@ using Kv.Grpc.Http2;
 
 namespace Kv.Grpc;
 
-/// <summary>Calls that wait for the same thing, such as a round of asking the cluster. A raw method that would have to
-/// wait for it puts its call here instead, and answers <see cref="Waits"/>. When the thing is there the method is asked
-/// again, and finds it in <see cref="GrpcCall.WaitedFor"/>; the calls of one connection one after another, as if they
-/// had only now come. That costs a fraction of what a continuation for each would.</summary>
-/// <param name="what">What is waited for.</param>
+/// <summary>Parks calls that wait for the same event, such as a ReadIndex round. Instead of awaiting the event, a raw
+/// handler adds its call here and returns <see cref="Waits"/>. After the event the handler runs again and finds the
+/// awaited object in <see cref="GrpcCall.WaitedFor"/>. The calls of a connection are rerun as one batch, which is much
+/// cheaper than a continuation per call.</summary>
+/// <param name="what">The object that the calls wait for.</param>
 public sealed class WaitingCalls(object what)
 {
-    /// <summary>What a method answers that has put its call here, of which it must then know nothing more.</summary>
+    /// <summary>The status that a handler returns after parking its call. The handler must not touch the call
+    /// afterwards.</summary>
     public static readonly Status Waits = new((StatusCode)(-1), "");
 
     private readonly Lock _gate = new();
     private List<Http2Stream>? _streams = [];
 
-    /// <summary>False if the call cannot wait so, because somebody awaits its end or because the thing is there
-    /// already. Then the method must wait itself.</summary>
+    /// <summary>Parks a call. Returns false if the call cannot be parked or the event has already happened; the handler
+    /// must then await the event itself.</summary>
     public bool TryAdd(GrpcCall call)
     {
         ArgumentNullException.ThrowIfNull(call);
@@ -33,7 +34,7 @@ public sealed class WaitingCalls(object what)
         }
     }
 
-    /// <summary>The thing is there. None can be added from now on.</summary>
+    /// <summary>Reruns the parked calls. No calls can be added afterwards.</summary>
     public void Resume()
     {
         List<Http2Stream>? streams;
@@ -42,7 +43,7 @@ public sealed class WaitingCalls(object what)
         if (streams is null)
             return;
 
-        // First all, so that each connection finds what is its own together.
+        // Queue all calls before waking any connection, so that each connection handles its calls in one batch.
         foreach (Http2Stream stream in streams)
             stream.Connection.Queue(stream);
         Http2Connection? last = null;

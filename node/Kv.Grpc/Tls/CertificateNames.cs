@@ -5,11 +5,11 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Grpc.Tls;
 
-/// <summary>Whose a certificate is, read as Go reads it: of several common names the last counts, and none is made up
-/// from other parts of the subject; hosts stand in the alternative names only.</summary>
+/// <summary>Reads the names in a certificate as Go does. If there are several common names, the last one is used; there
+/// is no fallback to other subject fields. Hosts are matched only against subject alternative names.</summary>
 public static class CertificateNames
 {
-    /// <summary>Under this name gRPC shows it in the authentication context of a call.</summary>
+    /// <summary>The name of the common-name property in a call's gRPC authentication context.</summary>
     public const string CommonNameProperty = "x509_common_name";
 
     private const string CommonNameId = "2.5.4.3";
@@ -20,7 +20,7 @@ public static class CertificateNames
         UniversalTagNumber.T61String, UniversalTagNumber.BMPString, UniversalTagNumber.NumericString,
     ];
 
-    /// <summary>Empty if it has none, or one that cannot be read.</summary>
+    /// <summary>Returns the common name, or an empty string if it is missing or malformed.</summary>
     public static string CommonName(X509Certificate2 certificate)
     {
         ArgumentNullException.ThrowIfNull(certificate);
@@ -49,8 +49,8 @@ public static class CertificateNames
     public static IReadOnlyList<IPAddress> Addresses(X509Certificate2 certificate) =>
         Read(certificate, names => names.EnumerateIPAddresses());
 
-    /// <summary>Whether the certificate was made for a host, which is a name or an address. Of a name, the first label
-    /// may stand for any: <c>*.example.com</c>.</summary>
+    /// <summary>Whether the certificate is valid for a DNS name or IP address. The first label may be a wildcard:
+    /// <c>*.example.com</c>.</summary>
     public static bool AreFor(X509Certificate2 certificate, string host)
     {
         ArgumentNullException.ThrowIfNull(host);
@@ -87,7 +87,7 @@ public static class CertificateNames
         }
         catch (CryptographicException)
         {
-            return []; // names that cannot be read are nobody's
+            return []; // malformed names match nothing
         }
     }
 }

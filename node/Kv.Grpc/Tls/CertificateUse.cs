@@ -1,11 +1,11 @@
 namespace Kv.Grpc.Tls;
 
-/// <summary>What a certificate is shown for.</summary>
+/// <summary>The role in which a certificate is presented.</summary>
 public enum CertificateUse
 {
-    /// <summary>By who accepts connections.</summary>
+    /// <summary>Server authentication.</summary>
     Serving,
 
-    /// <summary>By who makes them.</summary>
+    /// <summary>Client authentication.</summary>
     Calling,
 }

@@ -3,12 +3,11 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Grpc.Tls;
 
-/// <summary>Authorities, and the judgement whether a certificate comes from one of them. Nobody else is trusted, the
-/// system's authorities included, and nothing is fetched from anywhere. As in Go, an anchor need not be a root: whoever
-/// names an intermediate authority trusts what that one has issued.
+/// <summary>Verifies certificates against a set of trusted CAs. The system's CAs are not trusted, and nothing is
+/// downloaded. As in Go, a trust anchor may be an intermediate CA.
 /// <code>
-///   leaf ──► intermediate ──► root        the walk ends at the first that is an anchor,
-///   [0]      [1]              [2]         and all up to there must be without fault
+///   leaf ──► intermediate ──► root        verification stops at the first anchor;
+///   [0]      [1]              [2]         all certificates up to there must be valid
 /// </code></summary>
 public sealed class TrustAnchors
 {
@@ -18,7 +17,8 @@ public sealed class TrustAnchors
     private const int FirstVersionWithExtensions = 3;
     private const string Unknown = "x509: certificate signed by unknown authority";
 
-    // Who can make two inputs of one MD5 or SHA-1 has a certificate of whatever he likes.
+    // Signature algorithms with broken hashes. An attacker who can produce MD5 or SHA-1 collisions can forge
+    // certificates.
     private static readonly HashSet<string> BrokenSignatures =
     [
         "1.2.840.113549.1.1.2", "1.2.840.113549.1.1.4", "1.2.840.113549.1.1.5", "1.2.840.10040.4.3",
@@ -37,7 +37,7 @@ public sealed class TrustAnchors
         _hasNamesakes = certificates.DistinctBy(each => each.Subject).Count() < certificates.Count;
     }
 
-    /// <exception cref="CryptographicException">What stands there as a certificate is none.</exception>
+    /// <exception cref="CryptographicException">The PEM text contains an invalid certificate.</exception>
     public static TrustAnchors FromPem(ReadOnlySpan<char> pem)
     {
         var certificates = new X509Certificate2Collection();
@@ -47,13 +47,13 @@ public sealed class TrustAnchors
 
     public int Count => _certificates.Count;
 
-    /// <summary>By which SslStream builds the chain that <see cref="FindFault"/> judges. Its own judgement does not
-    /// matter.</summary>
+    /// <summary>Creates the policy with which SslStream builds the chain for <see cref="FindFault"/>. SslStream's own
+    /// verdict is ignored.</summary>
     public X509ChainPolicy NewPolicy() => PolicyOf(_certificates);
 
-    /// <summary>Why a certificate is not to be trusted, in Go's words; null if it is.</summary>
-    /// <param name="certificate">The one that was shown.</param>
-    /// <param name="chain">Built for it by <see cref="NewPolicy"/>.</param>
+    /// <summary>Returns Go's error message for an untrusted certificate, or null for a trusted one.</summary>
+    /// <param name="certificate">The certificate that the peer presented.</param>
+    /// <param name="chain">Its chain, built with <see cref="NewPolicy"/>.</param>
     public string? FindFault(X509Certificate2 certificate, X509Chain chain, CertificateUse use)
     {
         ArgumentNullException.ThrowIfNull(certificate);
@@ -75,8 +75,8 @@ public sealed class TrustAnchors
         return policy;
     }
 
-    // An authority that renews its key keeps its name, and for a while both are trusted. Where a certificate does not
-    // tell by which key it was signed, only one of them has been tried.
+    // During a CA key rotation, two anchors have the same name. If the certificate does not identify the signing key,
+    // the chain builder tries only one of them, so try each anchor separately.
     private bool IsTrustedByOne(X509Certificate2 certificate, X509Chain chain, CertificateUse use)
     {
         foreach (X509Certificate2 anchor in _certificates)
@@ -116,7 +116,7 @@ public sealed class TrustAnchors
 
     private static string? FaultOf(X509ChainStatus[] statuses)
     {
-        // Whether the chain reaches an anchor, and what each certificate is for, is judged here and not there.
+        // Ignore these flags: this class checks the anchor and the key usage itself.
         const X509ChainStatusFlags Passed = X509ChainStatusFlags.PartialChain
             | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotValidForUsage;
         foreach (X509ChainStatus status in statuses)
@@ -146,7 +146,7 @@ public sealed class TrustAnchors
         return null;
     }
 
-    // Who was given a certificate must not be able to issue others with it.
+    // The holder of a leaf certificate must not be able to issue certificates with it.
     private static string? FaultOfIssuer(X509Certificate2 certificate)
     {
         var constraints = certificate.Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault();

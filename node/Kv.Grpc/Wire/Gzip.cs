@@ -4,7 +4,8 @@ using Grpc.Core;
 
 namespace Kv.Grpc.Wire;
 
-/// <summary>The one compression that etcd's clients use. Off the fast path, so it may allocate.</summary>
+/// <summary>gzip, the only compression that etcd's clients use. This is not on the fast path, so it may allocate.
+/// </summary>
 internal static class Gzip
 {
     public const string Name = "gzip";
@@ -18,8 +19,8 @@ internal static class Gzip
         return compressed.GetBuffer().AsMemory(0, (int)compressed.Length);
     }
 
-    /// <summary>Stops at the limit: a few kilobytes of gzip can stand for gigabytes.</summary>
-    /// <exception cref="RpcException">It is not gzip, or too much comes out of it.</exception>
+    /// <summary>Decompresses up to a limit, because a small input can expand enormously.</summary>
+    /// <exception cref="RpcException">The data is not valid gzip, or the result exceeds the limit.</exception>
     public static ReadOnlyMemory<byte> Decompress(in ReadOnlySequence<byte> compressed, int plainMaxBytes)
     {
         try

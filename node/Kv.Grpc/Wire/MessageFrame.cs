@@ -4,16 +4,16 @@ using Grpc.Core;
 
 namespace Kv.Grpc.Wire;
 
-/// <summary>How messages lie in the body of a request or a response, one after another, regardless of where HTTP/2 cuts
-/// its DATA frames.
+/// <summary>A length-prefixed gRPC message in a request or response body. Message boundaries are independent of HTTP/2
+/// DATA frames.
 /// <code>
 ///    0          1                 5
 ///   +----------+-----------------+------------------------+
-///   | 0: plain | length of what  | message, or its gzip   |
-///   | 1: gzip  | follows, BE u32 |                        |
+///   | 0: plain | payload length, | message, or its gzip   |
+///   | 1: gzip  | big-endian u32  |                        |
 ///   +----------+-----------------+------------------------+
 /// </code>
-/// The refusals have the texts of gRPC for Go, since clients of etcd look for them.</summary>
+/// The error messages are the same as grpc-go's, because etcd's clients match on them.</summary>
 internal readonly struct MessageFrame
 {
     public const int PrefixBytes = 5;
@@ -34,8 +34,8 @@ internal readonly struct MessageFrame
         BinaryPrimitives.WriteUInt32BigEndian(prefix[1..], length);
     }
 
-    /// <summary>Finds the first message in what has come so far. False: there is not enough of it yet.</summary>
-    /// <exception cref="RpcException">The prefix is not one, or announces more than may be received.</exception>
+    /// <summary>Reads the first message in the buffer. Returns false if it is incomplete.</summary>
+    /// <exception cref="RpcException">The prefix is invalid, or the length exceeds the limit.</exception>
     public static bool TryRead(in ReadOnlySequence<byte> buffer, MessageLimits limits, out MessageFrame frame)
     {
         frame = default;
@@ -52,8 +52,8 @@ internal readonly struct MessageFrame
         return true;
     }
 
-    /// <summary>The length that the first message will have, once enough of it has come to tell.</summary>
-    /// <exception cref="RpcException">The prefix is not one, or announces more than may be received.</exception>
+    /// <summary>Reads the length of the first message. Returns false if the prefix is incomplete.</summary>
+    /// <exception cref="RpcException">The prefix is invalid, or the length exceeds the limit.</exception>
     public static bool TryReadLength(in ReadOnlySequence<byte> buffer, MessageLimits limits, out uint length)
     {
         length = 0;

@@ -1,4 +1,4 @@
 namespace Kv.Grpc.Wire;
 
-/// <summary>What a peer may send in one message: how much, and whether it has announced gzip.</summary>
+/// <summary>The maximum size of a received message, and whether the sender has announced gzip.</summary>
 internal readonly record struct MessageLimits(int ReceiveMaxBytes, bool MayBeCompressed);

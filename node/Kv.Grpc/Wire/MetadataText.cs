@@ -2,11 +2,11 @@ using Grpc.Core;
 
 namespace Kv.Grpc.Wire;
 
-/// <summary>Metadata as HTTP headers: names in lower case, bytes in base64 without padding, and none of the names that
-/// gRPC and HTTP keep for themselves.</summary>
+/// <summary>Encodes metadata as HTTP headers: names in lower case, binary values in unpadded base64. Names reserved by
+/// gRPC or HTTP are excluded.</summary>
 internal static class MetadataText
 {
-    /// <summary>Whether a header is of the protocol and not of the application.</summary>
+    /// <summary>Whether a header belongs to the protocol rather than to the application.</summary>
     public static bool IsReserved(string name) =>
         name.Length == 0
         || name[0] == ':'
@@ -21,13 +21,12 @@ internal static class MetadataText
     public static string ToText(Metadata.Entry entry) =>
         entry.IsBinary ? Convert.ToBase64String(entry.ValueBytes).TrimEnd('=') : entry.Value;
 
-    /// <summary>Adds what a header says. A header of bytes may hold several values, joined by commas on the way.
-    /// </summary>
+    /// <summary>Adds a header to the metadata. A binary header may hold several comma-separated values.</summary>
     /// <exception cref="RpcException">A name ends in -bin but its value is not base64.</exception>
     public static void Add(Metadata metadata, string name, string value)
     {
         if (!Metadata.Entry.IsValidKey(name))
-            return; // HTTP allows more letters than gRPC; such a header is not metadata
+            return; // a valid HTTP header name, but not a valid gRPC key
 
         if (!name.EndsWith(Metadata.BinaryHeaderSuffix, StringComparison.OrdinalIgnoreCase))
         {

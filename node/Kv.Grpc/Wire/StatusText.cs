@@ -6,8 +6,8 @@ using Grpc.Core;
 
 namespace Kv.Grpc.Wire;
 
-/// <summary>How a status lies in headers: the code in decimal, the text in UTF-8 of which all but printable ASCII, and
-/// the percent sign itself, is percent-encoded.</summary>
+/// <summary>Encodes a status in headers. The code is decimal. The message is UTF-8, with the percent sign and all bytes
+/// outside printable ASCII percent-encoded.</summary>
 internal static class StatusText
 {
     private static readonly SearchValues<char> Plain = SearchValues.Create(
@@ -22,7 +22,7 @@ internal static class StatusText
         return number >= 0 && number < Codes.Length ? Codes[number] : number.ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>A code this version does not know is Unknown, as the specification asks.</summary>
+    /// <summary>Parses a status code. An unrecognized code becomes Unknown, as the specification requires.</summary>
     public static StatusCode ToCode(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number < Codes.Length
             ? (StatusCode)number
@@ -45,7 +45,7 @@ internal static class StatusText
         return encoded.ToString();
     }
 
-    /// <summary>Never fails: what is not an encoding is taken as it stands.</summary>
+    /// <summary>Decodes a status message. Invalid escapes are left unchanged, so this never fails.</summary>
     public static string Decode(string encoded)
     {
         if (!encoded.Contains('%'))

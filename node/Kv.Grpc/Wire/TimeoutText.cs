@@ -46,7 +46,8 @@ internal static class TimeoutText
         return false;
     }
 
-    /// <summary>In the finest unit that has room, rounded up: a server should not give up before its client.</summary>
+    /// <summary>Uses the finest unit that fits in eight digits. Rounds up, so that the server does not time out before
+    /// the client.</summary>
     public static string Format(TimeSpan timeout)
     {
         if (timeout <= TimeSpan.Zero)

@@ -1,6 +1,6 @@
 namespace Kv.Raft;
 
-/// <summary>What an entry's data is; the numbers are raftpb's.</summary>
+/// <summary>The type of an entry. The values match raftpb.</summary>
 public enum EntryType
 {
     Normal = 0,
@@ -8,9 +8,9 @@ public enum EntryType
     ConfChangeV2 = 2,
 }
 
-/// <summary>One entry of the replicated log. A struct, so that a log of thousands of entries is one array and a
-/// proposal costs no object but its data, which is never copied here and must not be changed by anyone.</summary>
-/// <param name="tag">Whatever the proposer wants back with the entry; see <see cref="Tag"/>.</param>
+/// <summary>An entry of the Raft log. It is a struct, so the log is one array and a proposal allocates only its data.
+/// The data is never copied and must not be modified.</summary>
+/// <param name="tag">An object that the proposer gets back with the entry; see <see cref="Tag"/>.</param>
 public readonly struct Entry(EntryId id, EntryType type, ReadOnlyMemory<byte> data, object? tag = null)
 {
     public EntryId Id { get; } = id;
@@ -20,9 +20,8 @@ public readonly struct Entry(EntryId id, EntryType type, ReadOnlyMemory<byte> da
     /// <summary>Empty for the entry with which a leader opens its term.</summary>
     public ReadOnlyMemory<byte> Data { get; } = data;
 
-    /// <summary>Came with the proposal, if that was made at this node since it started; is handed out with the
-    /// committed entry, or in <see cref="Output.Dropped"/>, whichever comes true. Never sent, stored or
-    /// looked at.</summary>
+    /// <summary>An opaque object supplied with a local proposal. It is returned with the committed entry or in
+    /// <see cref="Output.Dropped"/>. It is never sent or persisted, so it does not survive a restart.</summary>
     public object? Tag { get; } = tag;
 
     public ulong Index => Id.Index;
@@ -31,8 +30,8 @@ public readonly struct Entry(EntryId id, EntryType type, ReadOnlyMemory<byte> da
 
     internal bool ChangesConf => Type != EntryType.Normal;
 
-    /// <summary>What the entry counts towards the size of a message or a batch: its data and, roughly, the fields
-    /// around it on the wire.</summary>
+    /// <summary>The entry's size for message and batch limits: its data plus an estimate of the wire overhead.
+    /// </summary>
     public long Bytes => Data.Length + FieldBytes;
 
     private const int FieldBytes = 16;

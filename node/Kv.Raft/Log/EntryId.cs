@@ -1,10 +1,10 @@
 namespace Kv.Raft;
 
-/// <summary>Names one entry of the log for all time: two logs that hold an entry of the same id hold the same
-/// entry, and agree on all entries before it (the Log Matching property).</summary>
+/// <summary>Uniquely identifies a log entry. If two logs contain the same id, they agree on that entry and all earlier
+/// ones (the Log Matching property).</summary>
 public readonly record struct EntryId(ulong Term, ulong Index) : IComparable<EntryId>
 {
-    /// <summary>The id that stands before the first entry of an empty log.</summary>
+    /// <summary>The id that precedes the first entry of a new log.</summary>
     public static EntryId Zero => default;
 
     /// <summary>Orders logs by how up to date they are: the later last term wins, then the longer log.</summary>

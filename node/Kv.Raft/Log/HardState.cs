@@ -1,5 +1,5 @@
 namespace Kv.Raft;
 
-/// <summary>What a node must not forget, beside its log: the term it has seen, whom it voted for in that term, and, as
-/// a help after a restart, how far the log was known to be committed.</summary>
+/// <summary>The state that a node persists besides its log: the current term, its vote in that term and the commit
+/// index. The commit index is only a hint for restarts.</summary>
 public readonly record struct HardState(ulong Term, NodeId Vote, ulong Commit);

@@ -2,14 +2,14 @@ using System.Numerics;
 
 namespace Kv.Raft;
 
-/// <summary>The tail of the replicated log that is kept in memory, and how far each stage has come with it.
+/// <summary>The in-memory tail of the Raft log, and the index that each processing stage has reached.
 /// <code>
 ///            Compacted        Applied  HandedOut   Persisted   Written   LastIndex
-/// ... gone ──────┤ entries ......│.........│............│..........│..........│
-///                            (Committed lies at HandedOut or anywhere after it)
+/// ... dropped ───┤ entries ......│.........│............│..........│..........│
+///                            (Committed is at or after HandedOut)
 /// </code>
-/// Entries live in a ring at the slot <c>index mod length</c>. Nobody outside gets hold of the ring, so that other
-/// threads may read what was handed out while it is overwritten.</summary>
+/// Entries are stored in a ring buffer at <c>index mod length</c>. Callers get copies, so other threads
+/// can read them while the ring is overwritten.</summary>
 internal sealed class RaftLog
 {
     private const int RingLengthMin = 64;
@@ -18,7 +18,7 @@ internal sealed class RaftLog
     private Entry[] _ring;
     private EntryId _compacted;
 
-    // The last slice that was made, good for the next follower as long as the log's end is the same.
+    // The most recent slice. It is reused for the next follower if the log has not grown.
     private ReadOnlyMemory<Entry> _slice;
     private ulong _sliceFirst;
     private ulong _sliceEnd;
@@ -56,12 +56,12 @@ internal sealed class RaftLog
         Persisted = LastIndex;
     }
 
-    /// <summary>The entry before the first that is kept.</summary>
+    /// <summary>The id of the last entry that was dropped from memory.</summary>
     public EntryId Compacted => _compacted;
 
     public ulong FirstIndex => _compacted.Index + 1;
 
-    /// <summary>What the entries that are kept take.</summary>
+    /// <summary>The total size of the entries in memory.</summary>
     public long Bytes { get; private set; }
 
     public ulong LastIndex { get; private set; }
@@ -70,27 +70,27 @@ internal sealed class RaftLog
 
     public ulong Committed { get; private set; }
 
-    /// <summary>The store contains all up to here.</summary>
+    /// <summary>The last index that the store has applied.</summary>
     public ulong Applied { get; private set; }
 
-    /// <summary>All up to here was given out to be applied.</summary>
+    /// <summary>The last index that was handed out to be applied.</summary>
     public ulong HandedOut { get; private set; }
 
-    /// <summary>All up to here was given out to be written.</summary>
+    /// <summary>The last index that was handed out to be written.</summary>
     public ulong Written { get; private set; }
 
-    /// <summary>All up to here is durable at this node. Zero while a snapshot that replaces the log is being
+    /// <summary>The last index that is durable on this node. Zero while a snapshot that replaces the log is being
     /// written.</summary>
     public ulong Persisted { get; private set; }
 
-    /// <summary>The snapshot that replaced the log and was not given out yet.</summary>
+    /// <summary>A snapshot that has replaced the log but has not been handed out to be written yet.</summary>
     public Snapshot? UnwrittenSnapshot { get; private set; }
 
     public bool HasUnwritten => Written < LastIndex || UnwrittenSnapshot is not null;
 
     public bool HasToApply => HandedOut < Math.Min(Committed, Persisted);
 
-    /// <summary>Whether a snapshot has taken the log's place and the store does not contain it yet.</summary>
+    /// <summary>Whether a snapshot has replaced the log but has not been installed in the store yet.</summary>
     public bool IsRestoring => Applied < _compacted.Index;
 
     public ref readonly Entry this[ulong index] => ref _ring[Slot(index)];
@@ -114,8 +114,8 @@ internal sealed class RaftLog
         Put(entry);
     }
 
-    /// <summary>Takes over a leader's entries if this log contains the one before them; what differs from them gives
-    /// way. <paramref name="dropped"/> gets the tagged ones among the latter.</summary>
+    /// <summary>Appends a leader's entries if this log contains the preceding entry. Conflicting local entries are
+    /// removed, and those with a tag are added to <paramref name="dropped"/>.</summary>
     public bool TryAppend(EntryId previous, ReadOnlySpan<Entry> entries, List<Entry> dropped)
     {
         if (!Contains(previous))
@@ -125,7 +125,7 @@ internal sealed class RaftLog
         while (known < entries.Length && Contains(entries[known].Id))
             known++;
         if (known == entries.Length)
-            return true; // An old message must not cut off what a later one brought (§5.3).
+            return true; // A stale message must not truncate newer entries (§5.3).
 
         Invariant.Require(entries[known].Index > Committed);
         Truncate(entries[known].Index - 1, dropped);
@@ -134,7 +134,7 @@ internal sealed class RaftLog
         return true;
     }
 
-    /// <summary>Finds where one of a leader's entries differs from one that is committed here.</summary>
+    /// <summary>Finds an entry from the leader that conflicts with a locally committed entry.</summary>
     public bool TryFindForeign(EntryId previous, ReadOnlySpan<Entry> entries, out ulong index)
     {
         index = previous.Index;
@@ -158,9 +158,9 @@ internal sealed class RaftLog
         return true;
     }
 
-    /// <summary>The last entry, at <paramref name="index"/> or before it, whose term is not above
-    /// <paramref name="term"/>: the logs of two nodes can agree no later, if the other's entry at that index is of that
-    /// term. Term zero if that lies before what is kept.</summary>
+    /// <summary>Returns the last entry at or before <paramref name="index"/> whose term is at most
+    /// <paramref name="term"/>. A log that has that term at that index cannot match this log at any later entry. If the
+    /// entry has been compacted, the returned term is zero.</summary>
     public EntryId FindConflict(ulong index, ulong term)
     {
         while (TryTerm(index, out ulong found))
@@ -173,8 +173,8 @@ internal sealed class RaftLog
         return new EntryId(0, index);
     }
 
-    /// <summary>The last entry before the newest that together take so many bytes; the last that is gone if all that
-    /// are kept take no more.</summary>
+    /// <summary>Returns the index just before the newest <c>bytes</c> bytes of the log, or the compacted index if the
+    /// whole log fits.</summary>
     public ulong FindBehind(long bytes)
     {
         if (Bytes <= bytes)
@@ -185,8 +185,8 @@ internal sealed class RaftLog
         return index;
     }
 
-    /// <summary>A copy of the entries from <paramref name="first"/> on, up to a size but at least one; followers that
-    /// need the same share it.</summary>
+    /// <summary>Copies entries from <paramref name="first"/> up to a size limit, but at least one. Followers that need
+    /// the same entries share the copy.</summary>
     public ReadOnlyMemory<Entry> Slice(ulong first, long bytesMax)
     {
         if (first > LastIndex)
@@ -222,8 +222,8 @@ internal sealed class RaftLog
         }
     }
 
-    /// <summary>Gives out what may be applied, up to a size but at least one entry. Returns the bytes of their
-    /// data. The tags go with them: the log is kept much longer than whoever waits for an answer.</summary>
+    /// <summary>Hands out entries to apply, up to a size limit but at least one, and returns the size of their data.
+    /// Their tags are cleared in the log, which would otherwise keep finished requests alive.</summary>
     public long TakeCommitted(List<Entry> entries, long bytesMax)
     {
         ulong end = Math.Min(Committed, Persisted);
@@ -266,7 +266,7 @@ internal sealed class RaftLog
         return false;
     }
 
-    /// <summary>Forgets the entries up to <paramref name="index"/>, which must have been applied.</summary>
+    /// <summary>Drops the entries up to <paramref name="index"/>, which must have been applied.</summary>
     public void Compact(ulong index)
     {
         Invariant.Require(index <= Applied);
@@ -279,7 +279,7 @@ internal sealed class RaftLog
         _compacted = new EntryId(term, index);
     }
 
-    /// <summary>Puts a snapshot in the place of the whole log.</summary>
+    /// <summary>Replaces the whole log with a snapshot.</summary>
     public void Restore(Snapshot snapshot, List<Entry> dropped)
     {
         Invariant.Require(snapshot.Id.Index > Committed);
@@ -294,9 +294,9 @@ internal sealed class RaftLog
         Persisted = 0;
     }
 
-    /// <summary>A leader proposes a change of the membership only when it has applied the one before. So of two in a
-    /// log the first is committed, even if a crash took the record of that; and a node that knew neither to be so
-    /// could elect itself by the voters of long ago.</summary>
+    /// <summary>Returns a lower bound for the commit index. A leader proposes a membership change only after applying
+    /// the previous one, so all changes but the last are committed, even if a crash lost the commit index. Without this
+    /// bound, a node could win an election among an outdated set of voters.</summary>
     private static ulong CommittedByConfChanges(IReadOnlyList<Entry> entries)
     {
         ulong committed = 0;

@@ -1,6 +1,6 @@
 namespace Kv.Raft;
 
-/// <summary>Stands for the whole log up to <paramref name="Id"/>: the state of the store there, and who was in the
-/// cluster (raftpb.Snapshot). The store's own content travels beside it, not in it.</summary>
-/// <param name="Data">What etcd puts into the message itself; opaque here.</param>
+/// <summary>Describes a snapshot that replaces the log up to <paramref name="Id"/>, with the membership at that entry
+/// (raftpb.Snapshot). The database file is sent separately.</summary>
+/// <param name="Data">The payload that etcd puts into the message; opaque to Raft.</param>
 public sealed record Snapshot(EntryId Id, ConfState Conf, ReadOnlyMemory<byte> Data = default);

@@ -1,12 +1,12 @@
 namespace Kv.Raft;
 
-/// <summary>A write that its owner was asked for and has not reported durable.</summary>
-/// <param name="LastIndex">The log up to here, as it is in memory, is durable once this write is.</param>
+/// <summary>A write that has been handed out but not yet reported as durable.</summary>
+/// <param name="LastIndex">The in-memory log is durable up to this index once the write completes.</param>
 internal readonly record struct PendingWrite(ulong Number, ulong LastIndex, ulong Term, NodeId Vote);
 
-/// <summary>The writes under way, in order. When entries are replaced in memory, the writes that carry the old ones
-/// must no longer vouch for the new ones at the same place, even if a later leader brings back the very entries
-/// that were replaced: between the two the disk holds others. So each write is cut back when the log is.</summary>
+/// <summary>The pending writes, in order. When the log is truncated, each pending write's last index is lowered too, so
+/// that a write of old entries cannot mark their replacements as durable. This applies even if a later leader restores
+/// the old entries, because the disk holds different ones in between.</summary>
 internal sealed class WriteQueue
 {
     private readonly List<PendingWrite> _writes = [];
@@ -30,7 +30,8 @@ internal sealed class WriteQueue
         }
     }
 
-    /// <summary>Takes out the write and all before it, which are durable with it, and returns it.</summary>
+    /// <summary>Removes and returns a completed write. Earlier writes are durable too and are removed with it.
+    /// </summary>
     public PendingWrite Complete(ulong number)
     {
         int position = 0;

@@ -1,6 +1,6 @@
 namespace Kv.Raft;
 
-/// <summary>The numbers are raftpb's.</summary>
+/// <summary>The type of a membership change. The values match raftpb.</summary>
 public enum ConfChangeType
 {
     AddNode = 0,
@@ -9,23 +9,24 @@ public enum ConfChangeType
     AddLearnerNode = 3,
 }
 
-/// <summary>How a change of the membership is carried out; the numbers are raftpb's.</summary>
+/// <summary>How a membership change is carried out. The values match raftpb.</summary>
 public enum ConfChangeTransition
 {
-    /// <summary>In one step if one voter changes at most, else by a joint membership that ends by itself.</summary>
+    /// <summary>Use a single step if at most one voter changes. Otherwise use joint consensus and leave it
+    /// automatically.</summary>
     Auto = 0,
 
-    /// <summary>By a joint membership that ends by itself.</summary>
+    /// <summary>Use joint consensus and leave it automatically.</summary>
     JointImplicit = 1,
 
-    /// <summary>By a joint membership that lasts until an empty change is proposed.</summary>
+    /// <summary>Use joint consensus until an empty change is proposed.</summary>
     JointExplicit = 2,
 }
 
 /// <summary>A change of one member, as etcd proposes it (raftpb.ConfChange).</summary>
-/// <param name="Id">Names the request for its proposer; opaque here.</param>
-/// <param name="Node">None for a change that is to have no effect.</param>
-/// <param name="Context">Opaque here.</param>
+/// <param name="Id">The proposer's request ID; opaque to Raft.</param>
+/// <param name="Node">The member to change. None makes the change a no-op.</param>
+/// <param name="Context">Opaque to Raft.</param>
 public sealed record ConfChange(
     ulong Id,
     ConfChangeType Type,
@@ -44,13 +45,11 @@ public sealed record ConfChangeV2(
     IReadOnlyList<ConfChangeSingle> Changes,
     ReadOnlyMemory<byte> Context = default)
 {
-    /// <summary>The change that ends a joint membership.</summary>
+    /// <summary>The change that leaves joint consensus.</summary>
     public static ConfChangeV2 Leave { get; } = new(ConfChangeTransition.Auto, []);
 
-    /// <summary>Whether this ends a joint membership.</summary>
     internal bool LeavesJoint => Transition == ConfChangeTransition.Auto && Changes.Count == 0;
 
-    /// <summary>Whether this begins a joint membership.</summary>
     internal bool EntersJoint => Transition != ConfChangeTransition.Auto || Changes.Count > 1;
 
     internal bool AutoLeaves => Transition != ConfChangeTransition.JointExplicit;

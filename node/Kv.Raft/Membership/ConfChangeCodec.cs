@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Raft;
 
-/// <summary>The data of an entry that changes the membership: raftpb.ConfChange or raftpb.ConfChangeV2 in protobuf's
-/// encoding. Written here by hand because a leader has to understand such an entry to refuse it, and this project
-/// knows no protobuf.
+/// <summary>Encodes and decodes membership change entries: raftpb.ConfChange and raftpb.ConfChangeV2. The codec is
+/// handwritten because a leader must parse these entries to validate them, and this project does not depend on
+/// protobuf.
 /// <code>
 /// ConfChange    1 id varint | 2 type varint | 3 node_id varint | 4 context bytes
 /// ConfChangeV2  1 transition varint | 2 changes { 1 type varint | 2 node_id varint }* | 3 context bytes
@@ -40,8 +40,8 @@ public static class ConfChangeCodec
         return writer.ToArray();
     }
 
-    /// <summary>Reads the change that <paramref name="entry"/> carries, in the form that covers both kinds; false if
-    /// its bytes are none.</summary>
+    /// <summary>Decodes either kind of change from <paramref name="entry"/> into the V2 form. Returns false if the
+    /// entry is not a valid change.</summary>
     public static bool TryDecode(in Entry entry, [NotNullWhen(true)] out ConfChangeV2? change)
     {
         change = null;
@@ -79,7 +79,7 @@ public static class ConfChangeCodec
                     context = reader.Bytes;
                     break;
                 default:
-                    break; // a field of a later version
+                    break; // ignore unknown fields
             }
         }
 

@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Raft;
 
-/// <summary>What a change makes of a membership: a pure function, so that a leader can try a change before it proposes
-/// it. A voter that leaves a joint membership's incoming side keeps its place on the outgoing side until the end;
-/// one that is to become a learner waits for that in LearnersNext, since nobody may be both.</summary>
+/// <summary>Computes the membership that results from a change. It is a pure function, so a leader can validate a
+/// change before proposing it. During joint consensus, a removed voter stays in the outgoing set. A demoted voter also
+/// waits in LearnersNext, because a member cannot be both voter and learner.</summary>
 public static class ConfChanger
 {
     public static bool TryApply(ConfState current, ConfChangeV2 change, [NotNullWhen(true)] out ConfState? next)
@@ -60,7 +60,7 @@ public static class ConfChanger
         public void Apply(ConfChangeSingle change)
         {
             if (change.Node == NodeId.None || change.Type == ConfChangeType.UpdateNode)
-                return; // etcd blanks the node of a change that it refuses when it is applied
+                return; // etcd clears the node ID of a change that it rejects at apply time
 
             if (change.Type == ConfChangeType.AddLearnerNode && _learners.Contains(change.Node))
                 return;

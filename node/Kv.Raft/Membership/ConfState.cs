@@ -1,13 +1,12 @@
 namespace Kv.Raft;
 
-/// <summary>Who is in the cluster, and as what, at one index of the log (raftpb.ConfState). Lists are in ascending
-/// order. While a joint change is under way there are two sets of voters, and every decision needs a majority in
-/// both.</summary>
-/// <param name="Voters">The voters, or while joint the voters to be.</param>
-/// <param name="Learners">They get the log and have no vote.</param>
-/// <param name="VotersOutgoing">While joint, the voters as they were; else empty.</param>
-/// <param name="LearnersNext">Outgoing voters that become learners when the joint change ends.</param>
-/// <param name="AutoLeave">Whether the leader ends the joint change by itself.</param>
+/// <summary>The voters and learners at one log index (raftpb.ConfState). The lists are sorted. During joint consensus
+/// there are two sets of voters, and every decision needs a majority of each.</summary>
+/// <param name="Voters">The voters; during joint consensus, the incoming voters.</param>
+/// <param name="Learners">Members that receive the log but do not vote.</param>
+/// <param name="VotersOutgoing">The previous voters during joint consensus; otherwise empty.</param>
+/// <param name="LearnersNext">Outgoing voters that become learners when joint consensus ends.</param>
+/// <param name="AutoLeave">Whether the leader leaves joint consensus automatically.</param>
 public sealed record ConfState(
     IReadOnlyList<NodeId> Voters,
     IReadOnlyList<NodeId> Learners,

@@ -1,8 +1,8 @@
 namespace Kv.Raft;
 
-/// <summary>The appends that were sent to one follower and not acknowledged yet: for each its last index and its size.
-/// An acknowledgement covers all before it, so this is a queue, and a ring that grows to its bound only where the
-/// follower is far away.</summary>
+/// <summary>The last index and size of each unacknowledged append sent to one follower. Acknowledgements are
+/// cumulative, so this is a queue. Its ring buffer grows on demand, and reaches the limit only for high-latency
+/// followers.</summary>
 internal sealed class Inflights(int countMax, long bytesMax)
 {
     private const int RingLengthMin = 8;

@@ -1,6 +1,6 @@
 namespace Kv.Raft;
 
-/// <summary>Names a member of the cluster; etcd's member id. Zero is nobody.</summary>
+/// <summary>An etcd member ID. Zero means no member.</summary>
 public readonly record struct NodeId(ulong Value) : IComparable<NodeId>
 {
     public static NodeId None => default;
@@ -15,6 +15,6 @@ public readonly record struct NodeId(ulong Value) : IComparable<NodeId>
 
     public static bool operator >=(NodeId left, NodeId right) => left.Value >= right.Value;
 
-    /// <summary>As etcd writes it: hexadecimal without leading zeros.</summary>
+    /// <summary>Formats the ID as etcd does: hexadecimal without leading zeros.</summary>
     public override string ToString() => $"{Value:x}";
 }

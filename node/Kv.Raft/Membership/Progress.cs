@@ -1,29 +1,28 @@
 namespace Kv.Raft;
 
-/// <summary>How a leader sends to a follower.</summary>
+/// <summary>The mode in which a leader replicates to a follower.</summary>
 public enum ProgressState
 {
-    /// <summary>Where the logs agree is not known: one message at a time, until one is accepted.</summary>
+    /// <summary>The match index is unknown. The leader sends one append at a time until one is accepted.</summary>
     Probe,
 
-    /// <summary>They agree: messages follow each other without waiting for answers, within the bounds of
-    /// <see cref="Inflights"/>.</summary>
+    /// <summary>The logs match. The leader pipelines appends within the limits of <see cref="Inflights"/>.</summary>
     Replicate,
 
-    /// <summary>What it lacks is no longer in the log: nothing is sent until a snapshot has arrived or
-    /// failed.</summary>
+    /// <summary>The follower needs compacted entries. No appends are sent until the snapshot has arrived or failed.
+    /// </summary>
     Snapshot,
 }
 
-/// <summary>What a leader knows of one member's log, and how a candidate was answered by it.
+/// <summary>A leader's view of one member's log. During an election it also holds that member's vote.
 /// <code>
-///   durable there       on its way         to be sent
+///   acknowledged        in flight          not yet sent
 /// ───────────────┤ Match ........ Next ├─────────────── last index
 /// </code>
-/// Match is a fact and only grows; Next is a guess, which a refusal or silence takes back to Match.</summary>
+/// Match is confirmed and only grows. Next is optimistic and moves back after a rejection or a loss.</summary>
 internal sealed class Progress(NodeId id, Inflights inflights)
 {
-    // No higher commit index than this was sent, or one was sent with entries that may be lost.
+    // The highest commit index sent to the follower. It is lowered when the appends that carried it may have been lost.
     private ulong _sentCommit;
 
     private bool _isFlowPaused;
@@ -40,35 +39,36 @@ internal sealed class Progress(NodeId id, Inflights inflights)
 
     public ulong PendingSnapshot { get; private set; }
 
-    /// <summary>Whether it was heard from since the quorum was last checked.</summary>
+    /// <summary>Whether the member has responded since the last quorum check.</summary>
     public bool IsActive { get; set; }
 
-    /// <summary>Whether it takes the log as it comes, or did a moment ago.</summary>
+    /// <summary>Whether the member is replicating from the log, or was until very recently.</summary>
     public bool IsFollowing =>
         State == ProgressState.Replicate || (State == ProgressState.Probe && IsActive && Match > 0);
 
-    /// <summary>Whether an append is to be sent even if it has nothing new in it.</summary>
+    /// <summary>Whether to send an append even if there are no new entries.</summary>
     public bool IsProbeDue { get; set; }
 
-    /// <summary>Whether it said that it holds more than the leader has. Then nothing it says is counted on in this
-    /// term: once the leader's log is longer, an entry that it says it holds may be another one.</summary>
+    /// <summary>Whether the member acknowledged an index beyond the leader's log. Its responses are then ignored for
+    /// the rest of the term: once the leader's log grows, the same indexes may hold different entries.</summary>
     public bool IsAhead { get; set; }
 
-    /// <summary>What it said to the candidacy under way, if it answered.</summary>
+    /// <summary>The member's vote in the current election; null if it has not answered.</summary>
     public bool? Vote { get; set; }
 
-    /// <summary>The last round of reads whose heartbeat it has answered; see <see cref="ReadOnlyQueue"/>.</summary>
+    /// <summary>The last ReadIndex round whose heartbeat the member has answered; see <see cref="ReadOnlyQueue"/>.
+    /// </summary>
     public ulong AckedRound { get; set; }
 
     public int InflightCount => inflights.Count;
 
     public bool IsPaused => IsAhead || State == ProgressState.Snapshot || _isFlowPaused;
 
-    /// <summary>Whether the next append must go without entries, because too many are unacknowledged. That it goes at
-    /// all is how a follower whose answers were lost gets to repeat them.</summary>
+    /// <summary>Whether too many appends are in flight, so that the next one must be empty. The empty append makes the
+    /// follower repeat an acknowledgement that may have been lost.</summary>
     public bool IsThrottled => State == ProgressState.Replicate && inflights.IsFull;
 
-    /// <summary>Forgets everything, at the beginning of a term.</summary>
+    /// <summary>Resets the progress at the start of a term.</summary>
     public void Reset(ulong next)
     {
         SetState(ProgressState.Probe);
@@ -103,16 +103,16 @@ internal sealed class Progress(NodeId id, Inflights inflights)
         _sentCommit = index;
     }
 
-    /// <summary>Gives up the snapshot that is being sent, so that it is tried anew.</summary>
+    /// <summary>Forgets the pending snapshot, so that it is retried.</summary>
     public void FailSnapshot() => PendingSnapshot = 0;
 
-    /// <summary>Nothing more until the follower is heard from.</summary>
+    /// <summary>Stops sending appends until the follower responds.</summary>
     public void Pause() => _isFlowPaused = true;
 
     public void Resume() => _isFlowPaused = false;
 
-    /// <summary>Whether the follower may not have heard of the commit index, and would learn something from it: an
-    /// index beyond all it was sent is of no use to it.</summary>
+    /// <summary>Whether sending the commit index would advance the follower's. A follower cannot commit beyond the
+    /// entries that it has been sent.</summary>
     public bool LacksCommit(ulong committed) => committed > _sentCommit && _sentCommit < Next - 1;
 
     public void OnAppendSent(int entries, long bytes, ulong committed)
@@ -137,7 +137,8 @@ internal sealed class Progress(NodeId id, Inflights inflights)
         _sentCommit = committed;
     }
 
-    /// <summary>Takes in that the log agrees up to <paramref name="index"/>; false if that is no news.</summary>
+    /// <summary>Records that the follower's log matches up to <paramref name="index"/>. Returns false if that was
+    /// already known.</summary>
     public bool TryAdvance(ulong index)
     {
         if (index <= Match)
@@ -149,17 +150,18 @@ internal sealed class Progress(NodeId id, Inflights inflights)
         return true;
     }
 
-    /// <summary>Moves an accepted follower on to the stream of entries.</summary>
+    /// <summary>Handles an accepted append: frees its in-flight slots, or switches the follower to Replicate.
+    /// </summary>
     public void OnAccepted(ulong index, ulong firstKept)
     {
         if (State == ProgressState.Replicate)
             inflights.FreeThrough(index);
         else if (State == ProgressState.Probe || Match + 1 >= firstKept)
-            BecomeReplicate(); // A snapshot, too, is done with once the log can take over from where it is.
+            BecomeReplicate(); // also ends Snapshot state if the log has the next entry
     }
 
-    /// <summary>Takes back Next after a refusal of the append that followed entry <paramref name="rejected"/>; false if
-    /// that is an old answer, overtaken by later ones.</summary>
+    /// <summary>Lowers Next after the follower rejected the append that follows index <paramref name="rejected"/>.
+    /// Returns false for a stale rejection.</summary>
     public bool TryBackOff(ulong rejected, ulong hint)
     {
         if (State == ProgressState.Replicate)
@@ -170,8 +172,8 @@ internal sealed class Progress(NodeId id, Inflights inflights)
             return true;
         }
 
-        // A probe is one message at a time, so the answer to it names its index; and it is not refused where it
-        // matches.
+        // Only one probe is in flight, so a rejection of another index is stale. So is a rejection of an index known to
+        // match.
         if (Next - 1 != rejected || rejected <= Match)
             return false;
 

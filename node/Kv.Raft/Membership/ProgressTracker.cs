@@ -1,7 +1,7 @@
 namespace Kv.Raft;
 
-/// <summary>The membership as this node has applied it, with a <see cref="Progress"/> for each member: for voters,
-/// outgoing voters and learners alike.</summary>
+/// <summary>The membership that this node has applied, with a <see cref="Progress"/> for each voter, outgoing voter and
+/// learner.</summary>
 internal sealed class ProgressTracker
 {
     private readonly NodeId _self;
@@ -20,7 +20,7 @@ internal sealed class ProgressTracker
 
     public Quorum Quorum { get; private set; }
 
-    /// <summary>In ascending order of their ids, so that equal nodes act in equal order.</summary>
+    /// <summary>Sorted by ID, so that the order of actions is deterministic.</summary>
     public Progress[] Members { get; private set; } = [];
 
     /// <summary>This node, if it is a member.</summary>
@@ -45,7 +45,7 @@ internal sealed class ProgressTracker
             member.Reset(next: lastIndex + 1);
     }
 
-    /// <summary>Takes over another membership; whoever is in both keeps its progress.</summary>
+    /// <summary>Switches to a new membership. Members that remain keep their progress.</summary>
     public void Switch(ConfState conf, ulong lastIndex)
     {
         Conf = conf;
@@ -69,7 +69,7 @@ internal sealed class ProgressTracker
         var member = new Progress(id, _newInflights());
         member.Reset(next: Math.Max(lastIndex, 1));
 
-        // Else a leader could fail its next check of the quorum for want of one that had no time to answer.
+        // Otherwise the next quorum check could fail before the new member has had time to respond.
         member.IsActive = true;
         return member;
     }

@@ -7,18 +7,18 @@ internal enum VoteResult
     Lost,
 }
 
-/// <summary>Decisions of a majority of voters; of two sets of them while the membership is joint, when nothing is
-/// decided but by a majority in both (Raft §6).</summary>
+/// <summary>Computes majority decisions. During joint consensus, a decision needs a majority of both voter sets (Raft
+/// §6).</summary>
 internal sealed class Quorum(Progress[] voters, Progress[] votersOutgoing)
 {
-    /// <summary>More voters than this are refused when the membership changes.</summary>
+    /// <summary>A membership change that would exceed this number of voters is rejected.</summary>
     public const int VotersMax = 64;
 
     public int VoterCount => voters.Length;
 
     public bool IsJoint => votersOutgoing.Length > 0;
 
-    /// <summary>Whether <paramref name="self"/> decides alone.</summary>
+    /// <summary>Whether <paramref name="self"/> is the only voter.</summary>
     public bool IsOnly(NodeId self) => !IsJoint && voters.Length == 1 && voters[0].Id == self;
 
     /// <summary>The highest number that a majority has reached.</summary>
@@ -38,7 +38,7 @@ internal sealed class Quorum(Progress[] voters, Progress[] votersOutgoing)
     private static ulong Agreed(Progress[] of, Func<Progress, ulong> reached)
     {
         if (of.Length == 0)
-            return ulong.MaxValue; // so that an empty second set decides nothing
+            return ulong.MaxValue; // an empty set must not limit the result
 
         Span<ulong> numbers = stackalloc ulong[VotersMax];
         numbers = numbers[..of.Length];

@@ -1,7 +1,6 @@
 namespace Kv.Raft;
 
-/// <summary>Writes fields of a protobuf message: a tag (field number and kind), then a varint or counted
-/// bytes.</summary>
+/// <summary>Writes the varint and length-delimited fields of a protobuf message.</summary>
 internal sealed class WireWriter
 {
     private readonly List<byte> _bytes = [];
@@ -33,7 +32,8 @@ internal sealed class WireWriter
     }
 }
 
-/// <summary>Reads them. Bytes that are no message end the reading and set <see cref="IsMalformed"/>.</summary>
+/// <summary>Reads the fields of a protobuf message. Invalid input stops the reader and sets <see cref="IsMalformed"/>.
+/// </summary>
 internal struct WireReader(ReadOnlyMemory<byte> data)
 {
     private const int VarintKind = 0;
@@ -44,10 +44,10 @@ internal struct WireReader(ReadOnlyMemory<byte> data)
 
     private ReadOnlyMemory<byte> _rest = data;
 
-    /// <summary>The value of the field just read, if it is a varint; else zero.</summary>
+    /// <summary>The value of the current field if it is a varint; otherwise zero.</summary>
     public ulong Number { get; private set; }
 
-    /// <summary>The value of the field just read, if it is counted bytes; else empty.</summary>
+    /// <summary>The value of the current field if it is length-delimited; otherwise empty.</summary>
     public ReadOnlyMemory<byte> Bytes { get; private set; }
 
     public bool IsMalformed { get; private set; }

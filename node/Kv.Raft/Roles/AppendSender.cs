@@ -1,7 +1,7 @@
 namespace Kv.Raft;
 
-/// <summary>Sends the log to the followers: once for each output and not once for each proposal, so that all that was
-/// proposed together travels together.</summary>
+/// <summary>Sends entries to the followers. It runs once per output instead of once per proposal, so proposals are sent
+/// in batches.</summary>
 internal sealed class AppendSender(RaftState state, Func<Snapshot> currentSnapshot)
 {
     private RaftLog Log => state.Log;
@@ -48,7 +48,7 @@ internal sealed class AppendSender(RaftState state, Func<Snapshot> currentSnapsh
     private void SendSnapshot(Progress follower)
     {
         if (!follower.IsActive)
-            return; // it costs too much to be sent to a node that may be down
+            return; // a snapshot is too expensive to send to a node that may be down
 
         Snapshot snapshot = currentSnapshot();
         follower.BecomeSnapshot(snapshot.Id.Index);

@@ -2,11 +2,11 @@ using System.Text;
 
 namespace Kv.Raft;
 
-/// <summary>How votes are asked for, given and counted.</summary>
+/// <summary>Requests, grants and counts votes.</summary>
 internal sealed class Election(RaftState state)
 {
-    /// <summary>Says in a request that the leader itself wants this election, so that nobody's lease stands in its
-    /// way (Raft thesis §3.10). The text is etcd's.</summary>
+    /// <summary>Marks a vote request as part of a leadership transfer, so that voters ignore the leader lease (Raft
+    /// thesis §3.10). etcd uses the same text.</summary>
     private static readonly byte[] Transfer = Encoding.ASCII.GetBytes("CampaignTransfer");
 
     private static readonly Func<Progress, bool?> VoteOf = static member => member.Vote;
@@ -26,15 +26,14 @@ internal sealed class Election(RaftState state)
         return state.Tracker.Quorum.Count(VoteOf);
     }
 
-    /// <summary>Asks all other voters what they would say. Nothing is promised by asking, so nothing waits for the
-    /// disk.</summary>
+    /// <summary>Sends pre-vote requests to all other voters. They change no persistent state, so they need not wait for
+    /// the disk.</summary>
     public void AskPreVotes() =>
         ForEachOther(voter => state.Outbox.Send(
             Request(MessageType.PreVote, voter, term: state.Term + 1, context: default)));
 
-    /// <summary>Asks all other voters for their votes, once the term and the log are on disk. Were a request to leave
-    /// earlier and the node to crash, it could stand in the same term again with a shorter log, and be elected by a
-    /// vote that was given to the longer one.</summary>
+    /// <summary>Sends vote requests after the term and the log are on disk. Otherwise the node could crash, campaign in
+    /// the same term with a shorter log, and win with a vote granted for the longer one.</summary>
     public void AskVotes(bool isTransfer) =>
         ForEachOther(voter => state.Outbox.SendAfterPersist(
             Request(MessageType.Vote, voter, state.Term, isTransfer ? Transfer : default(ReadOnlyMemory<byte>))));
@@ -44,17 +43,18 @@ internal sealed class Election(RaftState state)
     {
         bool isPreVote = request.Type == MessageType.PreVote;
 
-        // One vote in a term, and none once its leader is known. A pre-vote binds nobody, but is for a later term.
+        // Grant one vote per term, and none once the term's leader is known. A pre-vote for a later term is not
+        // binding, so it is exempt.
         bool isFree = state.Vote == request.From
             || (state.Vote == NodeId.None && state.Leader == NodeId.None)
             || (isPreVote && request.Term > state.Term);
 
-        // A candidate whose log lacks an entry of ours could, once leader, overwrite one that is committed (§5.4.1).
+        // A candidate with an outdated log could overwrite committed entries if it became leader (§5.4.1).
         bool isGranted = isFree && new EntryId(request.LogTerm, request.Index) >= state.Log.LastId;
         if (isGranted && !isPreVote)
             state.Vote = request.From;
 
-        // A vote told and then forgotten in a crash could be cast twice in a term, so the answer waits for the disk.
+        // Persist the vote before sending it. Otherwise a crash could let this node vote twice in one term.
         state.Outbox.SendAfterPersist(new Message
         {
             Type = isPreVote ? MessageType.PreVoteResponse : MessageType.VoteResponse,
@@ -66,7 +66,7 @@ internal sealed class Election(RaftState state)
         return isGranted && !isPreVote;
     }
 
-    /// <summary>Refuses a pre-vote of an earlier term; the answer tells the asker of this one.</summary>
+    /// <summary>Rejects a pre-vote for an earlier term. The response tells the sender the current term.</summary>
     public void Refuse(Message preVote) =>
         state.Outbox.SendAfterPersist(new Message
         {

@@ -1,7 +1,7 @@
 namespace Kv.Raft;
 
-/// <summary>How a node takes in what the leader of its term sends. Every answer about the log is a promise and waits
-/// for the disk; the answer to a heartbeat says nothing of the log and does not.</summary>
+/// <summary>Handles messages from the current leader. Responses about the log wait until it is on disk. Heartbeat
+/// responses say nothing about the log, so they are sent immediately.</summary>
 internal sealed class Follower(RaftState state)
 {
     private RaftLog Log => state.Log;
@@ -15,8 +15,8 @@ internal sealed class Follower(RaftState state)
         var previous = new EntryId(message.LogTerm, message.Index);
         if (message.Index < Log.Committed)
         {
-            // An old message, mostly. The leader has all that is committed here, so say how far that is; but if it has
-            // not, it must not count this node among those who hold its own entries.
+            // This is usually a stale message, so respond with the commit index. But if the leader's entries conflict
+            // with committed ones, do not respond: the leader would wrongly count this node as a replica of them.
             if (Log.TryFindForeign(previous, entries, out ulong foreign))
                 state.Contradict(ContradictionKind.CommittedDiffers, message.From, foreign);
             else
@@ -27,13 +27,13 @@ internal sealed class Follower(RaftState state)
         if (Log.TryAppend(previous, entries, state.Dropped))
         {
             ulong last = message.Index + (ulong)entries.Length;
-            Log.TryCommit(Math.Min(message.Commit, last)); // beyond it this log may hold what the leader's does not
+            Log.TryCommit(Math.Min(message.Commit, last)); // later entries may not match
             Accept(message.From, last);
             return;
         }
 
-        // Where a leader may look next: no later entry of this log can agree with its own (see FindConflict), so one
-        // answer skips a whole term of entries that differ instead of one of them (§5.3).
+        // Hint at the last entry that may match the leader's log (see FindConflict). One rejection then skips a whole
+        // term of conflicting entries instead of one entry (§5.3).
         EntryId hint = Log.FindConflict(Math.Min(message.Index, Log.LastIndex), message.LogTerm);
         state.Outbox.SendAfterPersist(new Message
         {
@@ -75,7 +75,7 @@ internal sealed class Follower(RaftState state)
         if (snapshot.Id.Index <= Log.Committed)
             return false;
 
-        // A snapshot of a cluster that this node is no part of is not for it.
+        // Ignore a snapshot whose membership does not include this node.
         ConfState conf = snapshot.Conf;
         if (!conf.Voters.Contains(state.Id) && !conf.Learners.Contains(state.Id)
             && !conf.VotersOutgoing.Contains(state.Id))
@@ -85,7 +85,7 @@ internal sealed class Follower(RaftState state)
 
         if (Log.Contains(snapshot.Id))
         {
-            // The log has all that the snapshot stands for: only that it is committed is news.
+            // The log already has every entry that the snapshot covers, so only advance the commit index.
             Log.TryCommit(snapshot.Id.Index);
             return false;
         }
@@ -105,7 +105,8 @@ internal sealed class Follower(RaftState state)
             Index = index,
         });
 
-    /// <summary>Whether the entries follow each other, with terms as a log of that leader can have them.</summary>
+    /// <summary>Whether the indexes are consecutive, and the terms never decrease or exceed the leader's term.
+    /// </summary>
     private static bool IsWellFormed(Message message)
     {
         var previous = new EntryId(message.LogTerm, message.Index);

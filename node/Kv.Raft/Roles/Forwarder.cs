@@ -1,7 +1,7 @@
 namespace Kv.Raft;
 
-/// <summary>Passes on to the leader what only a leader can do. Proposals that gather before an output travel in one
-/// message.</summary>
+/// <summary>Forwards proposals, reads and transfer requests to the leader. The proposals of one output are batched.
+/// </summary>
 internal sealed class Forwarder(RaftState state)
 {
     private readonly List<Entry> _proposals = [];
@@ -18,7 +18,7 @@ internal sealed class Forwarder(RaftState state)
             Entries = context,
         });
 
-    /// <summary>The sender of this message is whoever leadership shall go to; so etcd has it.</summary>
+    /// <summary>Forwards a transfer request. As in etcd, From holds the transfer's target, not the sender.</summary>
     public void ForwardTransfer(NodeId to) =>
         state.Outbox.Send(new Message
         {
@@ -28,14 +28,15 @@ internal sealed class Forwarder(RaftState state)
             Term = state.Term,
         });
 
-    /// <summary>Takes proposals of a node that took this one for the leader. It may lead itself by now.</summary>
+    /// <summary>Buffers proposals from a node that mistook this one for the leader. The sender may have become leader
+    /// since.</summary>
     public void RelayProposals(Message message)
     {
         foreach (ref readonly Entry entry in message.Entries.Span)
             state.Held.Add(entry);
     }
 
-    /// <summary>Passes on any other message of such a node.</summary>
+    /// <summary>Forwards a message, other than a proposal, from a node that mistook this one for the leader.</summary>
     public void Relay(Message message)
     {
         if (state.Leader == NodeId.None || state.Leader == message.From)
@@ -66,7 +67,7 @@ internal sealed class Forwarder(RaftState state)
         SendAll();
     }
 
-    // Those of others are held, and so not among them.
+    // Drops only local proposals. Proposals from other nodes are buffered separately.
     private void DropAll()
     {
         foreach (Entry proposal in _proposals)

@@ -1,17 +1,17 @@
 namespace Kv.Raft;
 
-/// <summary>What followers passed on to this node while it could neither append it nor pass it on: it leads and hands
-/// over, or it led and is yet to hear who does now. A proposal is here as long as it is in no log and on no way; so
-/// whoever takes it out may append or send it, once, and nothing is done twice. etcd drops them.
-/// <para>None stays for longer than an election timeout: by then a transfer is given up, and who waits for a write that
-/// went to a former leader is told that it is probably lost. Nor do more stay than there is room for.</para></summary>
+/// <summary>Buffers forwarded proposals that this node can neither append nor forward, because it is transferring
+/// leadership or does not know the new leader yet. etcd drops such proposals. A buffered proposal is in no log and no
+/// message, so appending or sending it later cannot duplicate it.
+/// <para>The buffer is bounded, and proposals expire after one election timeout. By then the transfer has been aborted,
+/// and clients whose writes went to a former leader get an error.</para></summary>
 internal sealed class HeldProposals(RaftOptions options)
 {
     private readonly Queue<(Entry Entry, long LastTick)> _held = new();
     private long _bytes;
     private long _now;
 
-    /// <summary>What there is no room for is lost.</summary>
+    /// <summary>Buffers a proposal, or drops it if the buffer is full.</summary>
     public void Add(in Entry entry)
     {
         if (_held.Count >= options.HeldProposalsMax || _bytes + entry.Bytes > options.HeldBytesMax)

@@ -1,7 +1,7 @@
 namespace Kv.Raft;
 
-/// <summary>How a leader acts. What it has to send because something happened is sent by <see cref="Flush"/>, once for
-/// all that happened since the last output.</summary>
+/// <summary>Implements the leader role. Events only update its state; <see cref="Flush"/> sends the resulting messages
+/// once per output.</summary>
 internal sealed class Leader
 {
     private const int WaitingChangesMax = 16;
@@ -10,10 +10,10 @@ internal sealed class Leader
     private readonly AppendSender _sender;
     private readonly LeaderReads _reads;
 
-    // Changes of the membership that followers passed on while an earlier one was not applied yet.
+    // Forwarded membership changes that wait for an earlier change to be applied.
     private readonly Queue<Entry> _waitingChanges = new();
 
-    // A change of the membership may be at or before this index and not applied: no other may follow it.
+    // The log up to this index may contain a membership change. No new change is accepted until this index is applied.
     private ulong _pendingConfIndex;
 
     private long _uncommittedBytes;
@@ -25,14 +25,14 @@ internal sealed class Leader
         _reads = new LeaderReads(state);
     }
 
-    /// <summary>Whom it is handing over to.</summary>
+    /// <summary>The target of the leadership transfer in progress, if any.</summary>
     public NodeId TransferTo { get; private set; }
 
     private RaftLog Log => _state.Log;
 
     private bool IsConfPending => _pendingConfIndex > _state.ConfIndex;
 
-    /// <summary>Forgets all of an earlier time in office.</summary>
+    /// <summary>Clears the state left from an earlier term as leader.</summary>
     public void Reset()
     {
         _waitingChanges.Clear();
@@ -51,10 +51,11 @@ internal sealed class Leader
             self.IsActive = true;
         }
 
-        // Any entry that is there may change the membership; looking at them all would only save a little time.
+        // Assume that any existing entry may be a membership change. Scanning the log would only avoid a short delay.
         _pendingConfIndex = Log.LastIndex;
 
-        // Entries of earlier terms are committed by way of one of this term, so there has to be one (§5.4.2).
+        // Entries of earlier terms can only be committed through an entry of this term, so append an empty one
+        // (§5.4.2).
         Append(EntryType.Normal, default, tag: null);
     }
 
@@ -96,7 +97,7 @@ internal sealed class Leader
         if (_state.Tracker.Find(message.From) is not { IsAhead: false } follower)
             return;
 
-        // It lives, so what was unanswered is lost, or slow: try again.
+        // The follower is alive, so unanswered appends were lost or delayed. Retry.
         follower.IsActive = true;
         follower.Resume();
         if (follower.Match < Log.LastIndex || follower.State == ProgressState.Probe)
@@ -104,7 +105,7 @@ internal sealed class Leader
         _reads.OnHeartbeatResponse(follower, message.Context.Span);
     }
 
-    /// <summary>This node's own part of the quorum counts as the others' do: once it is durable.</summary>
+    /// <summary>Counts the leader's own entries towards the quorum, now that they are durable.</summary>
     public void OnPersisted()
     {
         if (_state.Tracker.Self?.TryAdvance(Log.Persisted) == true)
@@ -113,7 +114,7 @@ internal sealed class Leader
 
     public void OnUnreachable(NodeId id)
     {
-        // What is on its way is probably lost: stop running ahead.
+        // The appends in flight are probably lost, so stop pipelining.
         if (_state.Tracker.Find(id) is { State: ProgressState.Replicate } follower)
             follower.BecomeProbe();
     }
@@ -127,7 +128,8 @@ internal sealed class Leader
             follower.FailSnapshot();
         follower.BecomeProbe();
 
-        // Its acknowledgement is to come; or after a failure some time is to pass, until a heartbeat is answered.
+        // After a success, wait for the follower's acknowledgement. After a failure, wait for a heartbeat response
+        // before retrying.
         follower.Pause();
     }
 
@@ -153,7 +155,7 @@ internal sealed class Leader
 
     public void SendHeartbeats() => SendHeartbeats(_reads.RepeatedContext());
 
-    /// <summary>Whether a majority was heard from since this was last asked.</summary>
+    /// <summary>Whether a majority has responded since the last check.</summary>
     public bool CheckQuorum()
     {
         if (_state.Tracker.Self is { } self)
@@ -167,7 +169,8 @@ internal sealed class Leader
     public void OnCommittedHandedOut(long dataBytes) =>
         _uncommittedBytes = Math.Max(0, _uncommittedBytes - dataBytes);
 
-    /// <summary>The membership has changed: a smaller quorum may have been reached already.</summary>
+    /// <summary>Recomputes the commit index after a membership change, because a smaller quorum may already be reached.
+    /// </summary>
     public void OnConfChanged()
     {
         AdvanceCommit();
@@ -175,8 +178,8 @@ internal sealed class Leader
             TransferTo = NodeId.None;
     }
 
-    /// <summary>Ends a joint membership once its beginning is applied. Tried again and again, since it can be refused
-    /// while leadership is being handed over.</summary>
+    /// <summary>Proposes to leave joint consensus once the change that entered it is applied. Called repeatedly,
+    /// because the proposal is rejected during a leadership transfer.</summary>
     public void LeaveJointIfDue()
     {
         if (_state.Tracker.Conf.AutoLeave && !IsConfPending)
@@ -196,10 +199,10 @@ internal sealed class Leader
         _sender.SendToAll();
     }
 
-    /// <summary>Takes what a follower passed on. What is refused is lost, and its proposer gives up in time. But what
-    /// comes while leadership is being handed over is held for whoever leads then. And a change of the membership that
-    /// comes too early waits: a follower may have applied the one before it sooner than this node, and its client,
-    /// having been told so, asks for the next.</summary>
+    /// <summary>Proposes an entry that a follower forwarded. A rejected entry is dropped and its client times out, with
+    /// two exceptions. During a leadership transfer, the entry is buffered for the next leader. And a membership change
+    /// is queued while the previous one is pending, because a follower may apply that one first and let its client
+    /// request the next.</summary>
     private void TakeForwarded(in Entry entry)
     {
         ProposeOutcome outcome = Propose(entry.Type, entry.Data, tag: null);
@@ -227,8 +230,8 @@ internal sealed class Leader
         if (!ConfChangeCodec.TryDecode(entry, out ConfChangeV2? change))
             return ProposeOutcome.ConfChangeInvalid;
 
-        // Two changes decided under the same membership could each be right and both together part the cluster in
-        // two (§6), so one has to be applied before the next is proposed.
+        // Two changes that are each safe under the same membership can together create disjoint majorities (§6). So
+        // each change must be applied before the next is proposed.
         bool isJoint = _state.Tracker.Conf.IsJoint;
         if (IsConfPending || (isJoint && !change.LeavesJoint))
             return ProposeOutcome.ConfChangePending;
@@ -243,7 +246,7 @@ internal sealed class Leader
 
     private void OnRefused(Progress follower, Message message)
     {
-        // The follower named the last entry it may share with the leader; the leader's own log may rule out more.
+        // The hint is the follower's last entry that may match. The leader's own log may rule out more entries.
         ulong hint = message.RejectHint;
         if (message.LogTerm > 0)
             hint = Log.FindConflict(Math.Min(hint, Log.LastIndex), message.LogTerm).Index;
@@ -259,14 +262,14 @@ internal sealed class Leader
     {
         if (index > Log.LastIndex)
         {
-            // Not active either: a leader that is left with no majority to count on makes room for another.
+            // Mark the follower inactive too, so that a leader without a usable majority steps down.
             follower.IsAhead = true;
             follower.IsActive = false;
             _state.Contradict(ContradictionKind.FollowerIsAhead, follower.Id, index);
             return;
         }
 
-        // A probe that is accepted where it was known to match still ends the probing.
+        // An accepted probe ends probing even if it does not advance Match.
         bool isNews = follower.TryAdvance(index);
         if (!isNews && !(follower.Match == index && follower.State == ProgressState.Probe))
             return;
@@ -277,8 +280,8 @@ internal sealed class Leader
             SendTimeoutNow(TransferTo);
     }
 
-    /// <summary>Commits what a majority holds, if it is of this term: an entry of an earlier term may be held by a
-    /// majority and still be replaced, as figure 8 of the paper shows (§5.4.2).</summary>
+    /// <summary>Commits the highest index that a majority has, if its entry is from the current term. An entry from an
+    /// earlier term can be replaced even though a majority has it (§5.4.2, figure 8).</summary>
     private void AdvanceCommit()
     {
         ulong agreed = _state.Tracker.Quorum.Agreed(static member => member.Match);
@@ -308,7 +311,7 @@ internal sealed class Leader
                 To = member.Id,
                 From = _state.Id,
                 Term = _state.Term,
-                Commit = Math.Min(member.Match, Log.Committed), // never beyond what it is known to hold
+                Commit = Math.Min(member.Match, Log.Committed), // the follower may lack later entries
                 Context = context,
             });
         }

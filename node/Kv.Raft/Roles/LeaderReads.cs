@@ -2,9 +2,9 @@ using System.Buffers.Binary;
 
 namespace Kv.Raft;
 
-/// <summary>Answers a leader's and its followers' questions for an index at which it is safe to read. The commit index
-/// is such an index if this node leads at a moment after the question: a majority that answers a heartbeat sent
-/// after it has elected no other leader before it (Raft §8, ReadOnlySafe in etcd).</summary>
+/// <summary>Serves ReadIndex requests on the leader. The commit index is safe to read at if this node is still the
+/// leader after the request arrived. It confirms that by getting a majority to answer a later heartbeat (Raft §8;
+/// ReadOnlySafe in etcd).</summary>
 internal sealed class LeaderReads(RaftState state)
 {
     private readonly ReadOnlyQueue _queue = new();
@@ -15,16 +15,16 @@ internal sealed class LeaderReads(RaftState state)
 
     public void Clear() => _queue.Clear();
 
-    /// <summary>What a heartbeat of the clock carries: the last round again, in case its own heartbeats were
+    /// <summary>The context for periodic heartbeats. It repeats the latest round, in case that round's heartbeats were
     /// lost.</summary>
     public ReadOnlyMemory<byte> RepeatedContext() => _queue.HasAsked ? Context(_queue.Round) : default;
 
-    /// <summary>Begins a round for what gathered and answers what is proven. Returns the context that a heartbeat is to
-    /// be sent with now; empty if none is due.</summary>
+    /// <summary>Starts a round for the new requests and answers the confirmed ones. Returns the context for a heartbeat
+    /// to send now, or empty if none is needed.</summary>
     public ReadOnlyMemory<byte> Proceed()
     {
-        // A leader new in office may not know yet how much its forerunner committed: its first own entry, once
-        // committed, proves that (§8). A lone voter's log, too, may end beyond the commit index it restored.
+        // A new leader knows the true commit index only after it commits an entry of its own term (§8). This includes a
+        // sole voter, whose restored commit index may be too low.
         ReadOnlyMemory<byte> context = default;
         bool hasCommittedInTerm = Log.TryTerm(Log.Committed, out ulong term) && term == state.Term;
         if (_queue.HasGathered && hasCommittedInTerm)

@@ -1,7 +1,7 @@
 namespace Kv.Raft;
 
-/// <summary>What the rules of all roles share. Only <see cref="RaftNode"/> changes term, vote, role and
-/// leader.</summary>
+/// <summary>The state that all roles share. Only Roles changes the term, role and leader; Election also sets the vote.
+/// </summary>
 internal sealed class RaftState
 {
     public RaftState(RaftOptions options, RestoredState restored)
@@ -13,8 +13,8 @@ internal sealed class RaftState
         Vote = restored.HardState.Vote;
         if (Log.LastId.Term > Term)
         {
-            // A crash in the middle of a write left entries without the state that was to follow them. No vote of
-            // their term can have left this node.
+            // A crash left entries on disk without the hard state that follows them. This node cannot have sent a vote
+            // in their term.
             Term = Log.LastId.Term;
             Vote = NodeId.None;
         }
@@ -55,8 +55,8 @@ internal sealed class RaftState
 
     public List<Contradiction> Contradictions { get; } = [];
 
-    /// <summary>The last entry before which all that may change the membership has been applied. Ahead of
-    /// <see cref="RaftLog.Applied"/> while the rest of what was handed out with a change is being applied.</summary>
+    /// <summary>The index up to which all membership changes have been applied. It is ahead of
+    /// <see cref="RaftLog.Applied"/> while the rest of a change's batch is being applied.</summary>
     public ulong ConfIndex => Math.Max(Log.Applied, AppliedConfIndex);
 
     /// <summary>The entry that last changed the membership.</summary>

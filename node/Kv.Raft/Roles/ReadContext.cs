@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Raft;
 
-/// <summary>A reader's own number as it travels: eight bytes, big-endian as etcd's members write theirs, as the data of
-/// the message's one entry.</summary>
+/// <summary>Encodes the ID of a ReadIndex request as etcd does: eight big-endian bytes in the message's only entry.
+/// </summary>
 internal static class ReadContext
 {
     public static ReadOnlyMemory<Entry> ToEntries(ulong context)

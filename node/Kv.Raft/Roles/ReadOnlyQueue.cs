@@ -1,21 +1,21 @@
 namespace Kv.Raft;
 
-/// <summary>A question for an index at which it is safe to read, from this node or from another.</summary>
+/// <summary>A ReadIndex request from this node or from a follower.</summary>
 internal readonly record struct ReadRequest(NodeId From, ulong Context, ReadOnlyMemory<byte> RemoteContext);
 
-/// <summary>Questions that wait for proof that this node leads. All that gathered since the last output share one
-/// round of heartbeats, and who answers a round has answered all before it; so the rounds are numbers, and the
-/// last one proven is the number that a majority has reached (Raft thesis §6.4).</summary>
+/// <summary>ReadIndex requests that wait for confirmation of leadership. All requests since the last output share one
+/// numbered round of heartbeats. A response to a round also counts for earlier rounds, so all rounds are confirmed up
+/// to the highest one that a majority has answered (Raft thesis §6.4).</summary>
 internal sealed class ReadOnlyQueue
 {
-    /// <summary>More are refused: a reader asks again.</summary>
+    /// <summary>Further requests are rejected, and their readers retry.</summary>
     private const int CountMax = 64 * 1024;
 
     private readonly Queue<(ulong Round, ulong Index, ReadRequest Request)> _asked = [];
     private readonly List<ReadRequest> _gathered = [];
 
-    /// <summary>The last round begun; never falls, so that an answer to a round of an earlier term proves
-    /// nothing.</summary>
+    /// <summary>The latest round. It is never reset, so a response from an earlier term cannot confirm a new round.
+    /// </summary>
     public ulong Round { get; private set; }
 
     public bool HasGathered => _gathered.Count > 0;
@@ -30,8 +30,8 @@ internal sealed class ReadOnlyQueue
         return fits;
     }
 
-    /// <summary>Begins a round for all that gathered. They may read at <paramref name="committed"/> once it is
-    /// proven that this node was the leader after they asked.</summary>
+    /// <summary>Starts a round for the new requests. Once it is confirmed, they may read at
+    /// <paramref name="committed"/>.</summary>
     public void BeginRound(ulong committed)
     {
         Round++;

@@ -1,13 +1,13 @@
 namespace Kv.Raft;
 
-/// <summary>Which role this node plays, and the rules by which that changes: terms, timeouts and elections. What a
-/// role does with its messages is the matter of <see cref="Leader"/> and <see cref="Follower"/>.</summary>
+/// <summary>Handles terms, timeouts and elections, and switches the node between roles. <see cref="Leader"/> and
+/// <see cref="Follower"/> handle the messages of each role.</summary>
 internal sealed class Roles
 {
-    // For so long after it has asked a node counts as asking at the same time as others.
+    // Pre-vote requests at most this many ticks apart count as simultaneous.
     private const int CollisionTicks = 1;
 
-    // A leader that was not heard for so long is silent; one heartbeat may be late.
+    // A leader counts as silent after this many heartbeat intervals, which tolerates one late heartbeat.
     private const int SilentHeartbeats = 2;
 
     private readonly RaftState _state;
@@ -21,7 +21,7 @@ internal sealed class Roles
     private int _electionTimeout;
     private int _askedElapsed;
 
-    // The leader that this node knows to have ended, until it hears of it or of another.
+    // The leader whose process appears to have exited. Cleared when this node hears from any leader.
     private NodeId _ended;
 
     public Roles(RaftState state, Leader leader, Forwarder forwarder)
@@ -91,11 +91,10 @@ internal sealed class Roles
         return true;
     }
 
-    /// <summary>Nothing listens where this node lives. If that was the leader, and it is silent too, its process has
-    /// ended, and there is no need to wait an election timeout for it: whoever finds out asks for pre-votes, again with
-    /// each report until others have found out as well, and consents to such. Nothing is promised by that, so a report
-    /// that is wrong unseats nobody: the others still hear the leader, and by their lease ignore who asks. etcd
-    /// waits.</summary>
+    /// <summary>Handles a refused connection. If the leader refuses connections and is also silent, its process has
+    /// exited, so this node starts a pre-vote without waiting for the election timeout as etcd does. It retries on each
+    /// report until the others have noticed too, and it grants their pre-votes. A false report is harmless: followers
+    /// that still hear the leader ignore pre-votes.</summary>
     public void OnRefused(NodeId id)
     {
         bool isLeader = id == (Role == RaftRole.PreCandidate ? _ended : _state.Leader);
@@ -103,7 +102,7 @@ internal sealed class Roles
         if (id == NodeId.None || id == Id || !isLeader || !isSilent || !_state.Options.PreVote)
             return;
 
-        // The clock runs on: if nobody consents, this node asks again when it would have asked without all this.
+        // The election timer keeps running, so if the pre-vote fails, this node still campaigns at the usual time.
         _ended = id;
         if (CanCampaign() && !_state.Log.HasUnappliedConfChange())
             BecomePreCandidate();
@@ -116,11 +115,11 @@ internal sealed class Roles
             OnVote(Id, isGranted: true);
     }
 
-    /// <summary>Gives up leadership, with nobody known to take it.</summary>
+    /// <summary>Becomes a follower with no known leader.</summary>
     public void StepDown() => BecomeFollower(Term, NodeId.None);
 
-    /// <summary>Compares the message's term with this node's, which follows if it is behind (§5.1). False if the
-    /// message is to go no further.</summary>
+    /// <summary>Checks the message's term, and adopts it if it is newer (§5.1). Returns false if the message must be
+    /// ignored.</summary>
     private bool IsForThisTerm(Message message)
     {
         if (message.Term == 0)
@@ -136,9 +135,9 @@ internal sealed class Roles
     {
         bool asksForVote = message.Type is MessageType.Vote or MessageType.PreVote;
         if (asksForVote && HasLease && !Election.IsTransfer(message))
-            return false; // Its asker lost touch, but the leader is alive (thesis §4.2.3).
+            return false; // The candidate lost contact, but the leader is alive (thesis §4.2.3).
 
-        // A pre-vote and its consent are of a term that may never come.
+        // Pre-vote requests and grants carry a term that may never start, so do not adopt it.
         bool isHypothetical = message.Type == MessageType.PreVote
             || (message.Type == MessageType.PreVoteResponse && !message.Reject);
         if (!isHypothetical)
@@ -146,9 +145,9 @@ internal sealed class Roles
         return true;
     }
 
-    /// <summary>Tells a sender of an earlier term of this one, where it may not learn of it otherwise: a leader whose
-    /// messages are only ignored could not be unseated either, since by lease its followers ignore requests for
-    /// votes, and this node, having pre-votes, makes none.</summary>
+    /// <summary>Informs a sender with an older term of the current term. Otherwise a stale leader might never learn of
+    /// it: its followers ignore vote requests during the leader lease, and with PreVote this node sends none.
+    /// </summary>
     private void AnswerFromLaterTerm(Message message)
     {
         if (message.Type == MessageType.PreVote)
@@ -216,7 +215,7 @@ internal sealed class Roles
                 OnVote(message.From, isGranted: !message.Reject);
                 break;
             case MessageType.TimeoutNow when Role == RaftRole.Follower && CanCampaign():
-                // The leader wants it: no need to ask whether an election may be held.
+                // The leader requested this election, so skip the pre-vote.
                 if (!_state.Log.HasUnappliedConfChange())
                     BecomeCandidate(isTransfer: true);
                 break;
@@ -237,7 +236,7 @@ internal sealed class Roles
     private void StepFollower(Message message)
     {
         if (Role != RaftRole.Follower)
-            BecomeFollower(Term, message.From); // another was elected
+            BecomeFollower(Term, message.From); // another node won the election
         _electionElapsed = 0;
         _state.Leader = message.From;
         _ended = NodeId.None;
@@ -250,11 +249,14 @@ internal sealed class Roles
             _follower.OnSnapshot(message);
     }
 
-    /// <summary>Makes elections quicker than chance does, of which etcd lets them depend; nothing is promised by a
-    /// pre-vote, so nothing is risked. Two that ask at the same time would both be consented to, stand against each
-    /// other and wait for another timeout: the one with less in its log, or the lower name, lets the other go first.
-    /// And whoever is asked by one that lacks entries cannot be led by that one, so it need not wait its own time out
-    /// before it asks, unless it hears its leader: the other may only have missed the last election.</summary>
+    /// <summary>Speeds up elections, for which etcd relies only on random timeouts. Both rules are safe because
+    /// pre-votes are not binding.
+    ///
+    /// Two simultaneous pre-candidates would split the vote, so the one with the older log, or else the lower ID,
+    /// withdraws.
+    ///
+    /// If the requester's log is behind, this node cannot vote for it and campaigns at once itself. It does not do so
+    /// while it has a live leader, because the requester may just have missed the last election.</summary>
     private void OnPreVote(Message request)
     {
         int order = new EntryId(request.LogTerm, request.Index).CompareTo(_state.Log.LastId);
@@ -266,7 +268,7 @@ internal sealed class Roles
             _electionElapsed = Math.Max(_electionElapsed, _electionTimeout);
     }
 
-    // A consent names the term asked for, so that one to an earlier question does not count.
+    // A granted pre-vote carries the proposed term, so grants for an earlier term can be ignored.
     private bool IsForThisPreVote(Message response) => response.Term == (response.Reject ? Term : Term + 1);
 
     private void OnVote(NodeId voter, bool isGranted)
@@ -280,7 +282,7 @@ internal sealed class Roles
             BecomeLeader();
     }
 
-    // A node that is yet to take in a snapshot does not know who may vote after it.
+    // A node does not campaign until its snapshot is installed, because its membership may be out of date.
     private bool CanCampaign() => _state.Tracker.SelfIsVoter && !_state.Log.IsRestoring;
 
     private void TickLeader()
@@ -288,7 +290,7 @@ internal sealed class Roles
         if (_electionElapsed >= _state.Options.ElectionTicks)
         {
             _electionElapsed = 0;
-            _leader.AbortTransfer(); // it took too long
+            _leader.AbortTransfer(); // the transfer timed out
             if (_state.Options.CheckQuorum && !_leader.CheckQuorum())
             {
                 BecomeFollower(Term, NodeId.None);
@@ -310,7 +312,7 @@ internal sealed class Roles
         NodeId before = _leader.TransferTo;
         _leader.BeginTransfer(to);
         if (_leader.TransferTo != before)
-            _electionElapsed = 0; // It has one election timeout from now.
+            _electionElapsed = 0; // give the transfer a full election timeout
     }
 
     private void BecomeFollower(ulong term, NodeId leader)
@@ -322,7 +324,7 @@ internal sealed class Roles
 
     private void BecomePreCandidate()
     {
-        // Term and vote stay: nothing is changed by asking.
+        // A pre-vote changes neither the term nor the vote.
         _state.Role = RaftRole.PreCandidate;
         _state.Leader = NodeId.None;
         _askedElapsed = 0;
@@ -366,7 +368,7 @@ internal sealed class Roles
         _state.Tracker.Reset(_state.Log.LastIndex);
     }
 
-    // By chance, so that of several followers mostly one asks first (§5.2).
+    // Randomized, so that one follower usually campaigns before the others (§5.2).
     private void DrawElectionTimeout()
     {
         int ticks = _state.Options.ElectionTicks;

@@ -5,17 +5,17 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>The membership of Raft in its three written forms: raftpb's in the log, JSON in the page file, and the
-/// entries that changed it.</summary>
+/// <summary>Reads and writes Raft's membership in its three stored forms: raftpb in the WAL, JSON in the database file,
+/// and ConfChange entries.</summary>
 public static class ConfStates
 {
-    /// <summary>Its key in the page file's bucket "meta".</summary>
+    /// <summary>The ConfState's key in the "meta" bucket.</summary>
     public static ReadOnlySpan<byte> Key => "confState"u8;
 
-    /// <summary>Who was in the cluster at the last entry that the page file contains. It says so itself, unless it is
-    /// of etcd 3.4 or still says what it said in another cluster, of which a snapshot was restored: then the log does,
-    /// or, where that is of etcd 3.4 too, the list of members.</summary>
-    /// <exception cref="Kv.Storage.CorruptDataException">What the page file says of it is damaged.</exception>
+    /// <summary>Returns the membership at the database file's applied index. The file's own ConfState is used unless it
+    /// is missing (etcd 3.4) or left over from before a snapshot restore. The fallback is the WAL or, if that is also
+    /// from etcd 3.4, the member list.</summary>
+    /// <exception cref="Kv.Storage.CorruptDataException">The stored membership is corrupt.</exception>
     public static ConfState AtApplied(
         LogContents contents, IReadOnlyList<Entry> entries, Backend backend, ulong applied)
     {
@@ -29,7 +29,7 @@ public static class ConfStates
         return After(conf, entries.Where(entry => entry.Index <= applied));
     }
 
-    /// <summary>What the changes among these entries make of a membership.</summary>
+    /// <summary>Returns the membership after the ConfChanges among the entries are applied.</summary>
     public static ConfState After(ConfState conf, IEnumerable<Entry> entries)
     {
         foreach (Entry entry in entries)
@@ -41,16 +41,17 @@ public static class ConfStates
         return conf;
     }
 
-    /// <summary>The same of a store that is to be sent to another member.</summary>
-    /// <exception cref="Kv.Storage.CorruptDataException">What the page file says of it is damaged.</exception>
+    /// <summary>Returns the membership of a store that will be sent to another member.</summary>
+    /// <exception cref="Kv.Storage.CorruptDataException">The stored membership is corrupt.</exception>
     public static ConfState Of(StoreSnapshot store) => FindStored(store) ?? Listed(store);
 
-    /// <summary>The ConfState row of a page file; null if there is none. It may be that of a former cluster.</summary>
-    /// <exception cref="Kv.Storage.CorruptDataException">The row is damaged.</exception>
+    /// <summary>Returns the database file's ConfState, or null if it has none. It may be left over from a former
+    /// cluster.</summary>
+    /// <exception cref="Kv.Storage.CorruptDataException">The row is corrupt.</exception>
     public static ConfState? Stored(StoreSnapshot store) =>
         store.TryGet(StoreBucket.Meta, Key, out byte[] json) ? Parse(store.Path, json) : null;
 
-    /// <summary>The same by the bucket <c>members</c> of a page file.</summary>
+    /// <summary>Derives the membership from the <c>members</c> bucket.</summary>
     public static ConfState Listed(StoreSnapshot store) => OfMembers(store.Members.Members);
 
     /// <summary>Whether both have the same voters and the same learners.</summary>
@@ -71,7 +72,8 @@ public static class ConfStates
         ToNumbers(conf.LearnersNext),
         conf.AutoLeave);
 
-    /// <summary>As etcd's JSON has it: <c>{"voters":[1],"auto_leave":false}</c>, empty lists left out.</summary>
+    /// <summary>Encodes the ConfState as etcd does, omitting empty lists: <c>{"voters":[1],"auto_leave":false}</c>.
+    /// </summary>
     public static byte[] ToJson(ConfState conf)
     {
         using var stream = new MemoryStream();
@@ -89,8 +91,8 @@ public static class ConfStates
         return stream.ToArray();
     }
 
-    // Null if there is none that is true. etcdutl restores the list of members, but leaves this as it was; etcd looks
-    // at it only to migrate.
+    // Returns null if the stored ConfState is missing or stale. etcdutl's restore rewrites the member list but not the
+    // ConfState, which etcd reads only for migration.
     private static ConfState? FindStored(StoreSnapshot store)
     {
         return Stored(store) is { } stored && (stored.IsJoint || AreAlike(stored, Listed(store))) ? stored : null;
@@ -124,7 +126,7 @@ public static class ConfStates
         ReadIds(root, "learners_next"),
         MemberJson.TryGet(root, "auto_leave", out JsonElement autoLeave) && autoLeave.GetBoolean());
 
-    // Their order in the file is that of whoever wrote it; Raft wants them ascending.
+    // The file may list the IDs in any order, but Raft needs them sorted.
     private static NodeId[] ReadIds(JsonElement root, string name) =>
         MemberJson.TryGet(root, name, out JsonElement list)
             ? [.. list.EnumerateArray().Select(id => new NodeId(id.GetUInt64())).Order()]

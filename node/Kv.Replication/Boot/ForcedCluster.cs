@@ -5,20 +5,18 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>Makes a member a cluster of its own, for when the others are lost for good
-/// (<c>--force-new-cluster</c>): entries that nobody agreed on, but that count as committed, take the others out of the
-/// cluster.
-/// <para>All that its log holds stays, where etcd gives up what this member did not know to be committed. A write may
-/// well have been acknowledged by a leader that was lost before it could say so; and one that was not may have been
-/// done as well as not, for all its client knows. What was acknowledged elsewhere and never came here is lost, which is
-/// why this is done by hand.</para></summary>
+/// <summary>Implements <c>--force-new-cluster</c>, which turns a member into a single-member cluster after the others
+/// are permanently lost. It appends entries that remove the other members and marks them as committed.
+/// <para>Unlike etcd, it keeps entries that are not known to be committed. The lost leader may have acknowledged them,
+/// and if it did not, their clients cannot assume either outcome. Acknowledged writes that never reached this member
+/// are lost, so this is a manual operation.</para></summary>
 public static class ForcedCluster
 {
-    /// <summary>Writes it into a log that was opened and that nothing works with yet; the entries are applied when the
-    /// member starts. <paramref name="members"/> are those that the page file knows, and
-    /// <paramref name="peerUrls"/> is where this one will be found, should it not be among them.</summary>
-    /// <exception cref="CorruptDataException">This member was removed from the cluster, or the change of the
-    /// membership that is under way cannot be undone.</exception>
+    /// <summary>Appends the entries to an open log that is not in use yet. They are applied when the member starts.
+    /// <paramref name="members"/> is the member list in the database file. <paramref name="peerUrls"/> is used if this
+    /// member has to be added.</summary>
+    /// <exception cref="CorruptDataException">This member was removed from the cluster, or a membership change in
+    /// progress cannot be undone.</exception>
     public static OpenedLog Make(OpenedLog opened, MemberBook members, IReadOnlyList<string> peerUrls)
     {
         RestoredState state = opened.State;
@@ -44,7 +42,7 @@ public static class ForcedCluster
         };
     }
 
-    // All but what would take this member out and is not known to be committed: it could not be added again.
+    // Keeps the log up to any uncommitted removal of this member, because a removed member cannot be added again.
     private static List<Entry> Kept(RestoredState state, NodeId self)
     {
         List<Entry> kept = [];
@@ -63,7 +61,7 @@ public static class ForcedCluster
         && ConfChangeCodec.TryDecode(entry, out ConfChangeV2? change)
         && change.Changes.Any(single => single.Type == ConfChangeType.RemoveNode && single.Node == self);
 
-    // This one first: there must be a voter at any moment.
+    // Make this member a voter first, because the cluster must always have one.
     private static IEnumerable<ConfChange> Changes(ConfState conf, NodeId self, IReadOnlyList<string> peerUrls)
     {
         if (conf.Learners.Contains(self))
@@ -81,7 +79,7 @@ public static class ForcedCluster
     private static ClusterMember Member(NodeId self, IReadOnlyList<string> peerUrls) =>
         new(self.Value, peerUrls, IsLearner: false, Name: "", ClientUrls: []);
 
-    // An id that was removed never comes back: all members would refuse it when it is applied, this one too.
+    // A removed ID can never be added again: every member, including this one, would reject the change.
     private static void Refuse(ConfState conf, NodeId self, MemberBook members)
     {
         bool isMember = conf.Voters.Contains(self) || conf.Learners.Contains(self);

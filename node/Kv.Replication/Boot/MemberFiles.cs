@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace Kv.Replication;
 
-/// <summary>Where a member keeps its files; the names are etcd's.
+/// <summary>The paths of a member's files, which are the same as etcd's.
 /// <code>
-/// data-dir/member/wal/                     the write-ahead log, unless it has a directory of its own
-///                /snap/db                  the page file
-///                     /term-index.snap     the membership at a snapshot of the log
-///                     /index.snap.db       a page file that came from the leader
+/// data-dir/member/wal/                     the write-ahead log, unless it has its own directory
+///                /snap/db                  the database file
+///                     /term-index.snap     the membership at a snapshot
+///                     /index.snap.db       a database file received from the leader
 /// </code></summary>
 public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
 {

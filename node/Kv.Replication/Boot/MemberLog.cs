@@ -5,20 +5,19 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>Finds out how the log and the page file of a member fit together, and readies both. What is acknowledged is
-/// in the log first, so the page file may lag behind it and is brought up by replay; it can never be ahead of it
-/// unless part of the log is gone. Serving then would be serving half a history, so the node does not
-/// start.</summary>
+/// <summary>Checks at startup that the WAL and the database file are consistent, and prepares both. Writes reach the
+/// WAL first, so the database may be behind and catches up by replay. If it is ahead, part of the WAL has been lost and
+/// the node refuses to start.</summary>
 public static class MemberLog
 {
-    /// <summary>Begins the log of a new member: its first entries, already committed, name the first members. One that
-    /// joins a cluster begins with none; the leader sends it all.</summary>
+    /// <summary>Creates the WAL of a new member, with committed entries that add the initial members. A member that
+    /// joins an existing cluster starts with no entries and gets them from the leader.</summary>
     public static LogSummary Create(
         IDisk disk, MemberFiles files, LogMetadata metadata, IReadOnlyList<ConfChange> members, LogOptions options)
     {
         const ulong FirstTerm = 1;
         if (LogReader.Exists(disk, files.Log))
-            disk.DeleteDirectory(files.Log); // one that was never more than begun
+            disk.DeleteDirectory(files.Log); // left by an interrupted first start
         disk.CreateDirectory(files.Snapshots);
         using var writer = LogWriter.Create(disk, files.Log, metadata, options);
         ulong index = 0;
@@ -33,11 +32,11 @@ public static class MemberLog
         return LogReader.Summarize(disk, files.Log);
     }
 
-    /// <summary>Sums up the log of a member that was started before; null if this is none. A log without an entry, a
-    /// term or a vote is none: the first start was cut short before anything was promised to anybody. To be asked
-    /// before the page file is opened, which would make it.</summary>
-    /// <exception cref="CorruptDataException">The log is damaged, or one of the two is there without the
-    /// other.</exception>
+    /// <summary>Summarizes an existing member's WAL, or returns null for a new member. A WAL with no entry, term or
+    /// vote is from an interrupted first start and also counts as new. Call this before opening the database file,
+    /// because opening creates it.</summary>
+    /// <exception cref="CorruptDataException">The WAL is corrupt, or only one of the WAL and the database file exists.
+    /// </exception>
     public static LogSummary? Find(IDisk disk, MemberFiles files)
     {
         LogSummary? log = LogReader.Exists(disk, files.Log) ? LogReader.Summarize(disk, files.Log) : null;
@@ -54,17 +53,18 @@ public static class MemberLog
         if (log is null)
             return null;
 
-        // Also of one without an entry: it may have been sent its first snapshot over and over, and never got it whole.
+        // Do this even if the WAL is empty: failed transfers of the first snapshot may have left files behind.
         new SnapshotFiles(disk, files).Recover(log);
         if (!isEmpty && !disk.FileExists(files.PageFile))
             RequireWholeLog(log, files);
 
-        // One that has just joined may have voted before it was sent its first entry.
+        // A member that has just joined may have voted before it received any entry.
         return !isEmpty || log.State.Term > 0 ? log : null;
     }
 
-    /// <summary>Opens both. <paramref name="backend"/> is the page file, as it is on disk.</summary>
-    /// <exception cref="CorruptDataException">They do not fit together.</exception>
+    /// <summary>Opens the WAL at the position that matches <paramref name="backend"/>, the database file as found on
+    /// disk.</summary>
+    /// <exception cref="CorruptDataException">The WAL and the database file are inconsistent.</exception>
     public static OpenedLog Open(
         IDisk disk, MemberFiles files, LogSummary summary, Backend backend, LogOptions options)
     {
@@ -97,7 +97,7 @@ public static class MemberLog
             Repair(backend, membership));
     }
 
-    // Only a log that was never shortened can stand in for the page file.
+    // A missing database file can be rebuilt only from a WAL that has never been truncated.
     private static void RequireWholeLog(LogSummary summary, MemberFiles files)
     {
         if (summary.Snapshots.Any(snapshot => snapshot.Index > 0))
@@ -109,7 +109,7 @@ public static class MemberLog
         }
     }
 
-    // A file is only as durable as the names of all directories above it.
+    // A file is durable only if the entries of all its parent directories are.
     private static void SyncNames(IDisk disk, string path)
     {
         string full = Path.TrimEndingDirectorySeparator(path);
@@ -120,8 +120,8 @@ public static class MemberLog
         }
     }
 
-    // The newest snapshot that the page file reaches; a page file that lost its last commit is brought up from an
-    // older one, as long as the log goes back so far.
+    // Returns the newest snapshot at or before the applied index. If the database lost its last commit, replay starts
+    // from an older snapshot, provided that the WAL reaches back that far.
     private static LogSnapshot StartingPoint(LogSummary summary, ulong applied, MemberFiles files)
     {
         LogSnapshot from = default;
@@ -146,7 +146,7 @@ public static class MemberLog
         return from;
     }
 
-    // One transaction: nothing is committed before the member applies its first entry.
+    // The repairs are atomic, because the backend does not commit before the member applies its first entry.
     private static IReadOnlyList<string> Repair(Backend backend, RecoveredMembership membership)
     {
         IReadOnlyList<string> repairs = new MemberBook(backend).Repair(membership.Members);
@@ -166,7 +166,7 @@ public static class MemberLog
         LogState state = contents.State;
         return new RestoredState
         {
-            // The commit index is written without a sync, so it may have been lost; what is applied was committed.
+            // The commit index is written without fsync and may be stale. Every applied entry is known to be committed.
             HardState = new HardState(state.Term, new NodeId(state.Vote), Math.Max(state.Commit, applied)),
             Conf = conf,
             Compacted = new EntryId(contents.From.Term, contents.From.Index),

@@ -7,24 +7,24 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>Finds out who was in the cluster at the last entry that the page file contains.
-/// <para>A data directory has several records of that, and they may contradict each other:</para>
+/// <summary>Determines the membership at the database file's applied index.
+/// <para>A data directory records the membership in several places, which may disagree:</para>
 /// <code>
-/// record                               wrong in data written by
-/// the .snap file, then the log         (the truth up to etcd 3.5; later versions and kv-node write it too)
-/// ConfState in the .snap file          (the truth about votes, in every version)
-/// ConfState in the page file           snapshot restore of etcd 3.5, until the next change of the membership
-/// bucket "members" in the page file    etcd 3.5.1 to 3.5.19: promoted learners are still learners;
-///                                      snapshot restore of etcd 3.4: the members of the former cluster are there too
+/// record                          reliability
+/// .snap file plus later entries   authoritative up to etcd 3.5; later versions and kv-node write it too
+/// ConfState in the .snap file     authoritative for voters and learners in every version
+/// ConfState in the database       stale after an etcd 3.5 restore, until the next membership change
+/// "members" bucket                etcd 3.5.1 to 3.5.19: promoted learners are still listed as learners;
+///                                 after an etcd 3.4 restore: also lists the former cluster's members
 /// </code>
-/// <para>So the members come from the <c>.snap</c> file and the entries after it, and each is a voter or a learner as
-/// the ConfState there says. The page file stands in only for what is missing there.</para></summary>
+/// <para>So the members and their roles come from the <c>.snap</c> file and the entries after it. The
+/// database file only supplies information that is missing there.</para></summary>
 public static class MembershipRecovery
 {
-    /// <param name="contents">The log from the newest snapshot on that the page file contains.</param>
-    /// <param name="entries">The same entries, as Raft has them.</param>
-    /// <param name="applied">The last entry that the page file contains.</param>
-    /// <exception cref="CorruptDataException">A record of the membership is damaged.</exception>
+    /// <param name="contents">The WAL, starting at the newest snapshot that the database file covers.</param>
+    /// <param name="entries">The WAL's entries, converted to Raft entries.</param>
+    /// <param name="applied">The database file's applied index.</param>
+    /// <exception cref="CorruptDataException">A membership record is corrupt.</exception>
     public static RecoveredMembership Run(
         IDisk disk,
         MemberFiles files,
@@ -59,23 +59,23 @@ public static class MembershipRecovery
         return new RecoveredMembership(conf, members, replay.Keys);
     }
 
-    /// <summary>The membership that a snapshot from the leader came with; <paramref name="stored"/> is what its page
-    /// file says.</summary>
+    /// <summary>Returns the members of a snapshot from the leader. <paramref name="stored"/> is the member list in the
+    /// snapshot's database file.</summary>
     public static MemberList Of(Snapshot snapshot, MemberList stored) =>
         TryRead(snapshot.Data) is { } document
             ? Fit(document, snapshot.Conf, stored)
             : Fit(stored, snapshot.Conf, stored);
 
-    /// <summary>The same at the index of the page file, if that is later than the message's: the page file has the
-    /// newer names and URLs, and <paramref name="conf"/> says who is in the cluster by then.</summary>
+    /// <summary>Returns the members of a snapshot whose database file is newer than its message. Names and URLs come
+    /// from the file, and <paramref name="conf"/> gives the membership at the file's index.</summary>
     public static MemberList After(Snapshot snapshot, ConfState conf, MemberList stored)
     {
         MemberList earlier = Of(snapshot, stored);
         return Fit(stored with { Removed = stored.Removed.Union(earlier.Removed).ToHashSet() }, conf, earlier);
     }
 
-    /// <summary>The document of a <c>.snap</c> file or of a snapshot message; null if there is none, or none that can
-    /// be read.</summary>
+    /// <summary>Parses the v2 store in a <c>.snap</c> file or snapshot message. Returns null if it is missing or
+    /// malformed.</summary>
     public static V2Document? TryRead(ReadOnlyMemory<byte> document)
     {
         if (document.IsEmpty)
@@ -90,8 +90,8 @@ public static class MembershipRecovery
         }
     }
 
-    // etcd's own repair marks the members of a former cluster as removed in the page file alone; those marks stay. A
-    // mark is wrong for a current member, and premature if its entry is yet to be applied (etcd 3.4 writes it early).
+    // etcd's own repair marks a former cluster's members as removed only in the database file, so keep those marks.
+    // Drop a mark if the member is current, or if its removal is not applied yet (etcd 3.4 writes the mark early).
     private static HashSet<ulong> StillRemoved(MemberList replayed, MemberList stored, IEnumerable<Entry> unapplied)
     {
         HashSet<ulong> removed = [.. stored.Removed.Where(id => replayed.Find(id) is null)];
@@ -116,7 +116,7 @@ public static class MembershipRecovery
         conf,
         stored);
 
-    // Raft knows who is in and who votes, the list knows their names and URLs.
+    // Combines the IDs and roles from the ConfState with the names and URLs from the list.
     private static MemberList Fit(MemberList list, ConfState conf, MemberList fallback)
     {
         ClusterMember[] members =
@@ -169,8 +169,8 @@ public static class MembershipRecovery
     }
 }
 
-/// <summary>What a start found out about the cluster.</summary>
-/// <param name="Conf">Who votes, for Raft.</param>
-/// <param name="Members">Their names and URLs, the ids that were removed, and the version of the cluster.</param>
-/// <param name="Keys">What clients of API v2 have stored.</param>
+/// <summary>The membership recovered at startup.</summary>
+/// <param name="Conf">The voters and learners, for Raft.</param>
+/// <param name="Members">The members' names and URLs, the removed IDs and the cluster version.</param>
+/// <param name="Keys">The keys that clients stored through the v2 API.</param>
 public sealed record RecoveredMembership(ConfState Conf, MemberList Members, V2Keys Keys);

@@ -4,8 +4,8 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>A log that is ready to be appended to, and what Raft starts from.</summary>
-/// <param name="V2Keys">What clients of etcd's API v2 have stored; such keys are not served.</param>
-/// <param name="Repairs">What the page file said wrongly about the members and now says right, in words.</param>
+/// <summary>A WAL that is open for appending, and the state from which Raft starts.</summary>
+/// <param name="V2Keys">The keys that clients stored through etcd's v2 API. They are not served.</param>
+/// <param name="Repairs">Descriptions of the corrections made to the membership in the database file.</param>
 public sealed record OpenedLog(
     LogWriter Writer, LogContents Contents, RestoredState State, V2Keys V2Keys, IReadOnlyList<string> Repairs);

@@ -1,11 +1,12 @@
 namespace Kv.Replication;
 
-/// <summary>Is told what the log lane makes durable, on that lane; so it must be quick, and must not block.</summary>
+/// <summary>Observes WAL writes. It runs on the WAL thread, so it must be fast and must not block.</summary>
 public interface ITurnObserver
 {
-    /// <summary>These turns, all that had gathered, are about to be written.</summary>
+    /// <summary>Called before the queued batches are written.</summary>
     void OnWriting(IReadOnlyList<Turn> batch);
 
-    /// <summary>They are durable, as far as they must be, and still the log lane's.</summary>
+    /// <summary>Called after the batches are written and, if necessary, synced, but before they are returned to the
+    /// replica.</summary>
     void OnWritten(IReadOnlyList<Turn> batch);
 }

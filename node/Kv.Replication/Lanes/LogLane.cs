@@ -3,9 +3,9 @@ using Kv.Storage.Log;
 
 namespace Kv.Replication;
 
-/// <summary>The thread that owns the write-ahead log. It takes whatever gathered during the last sync as the next
-/// batch: the busier the node, the larger the batches, with no timer to tune. A failed write or sync ends the lane and
-/// with it the process, since a retried sync proves nothing.</summary>
+/// <summary>The thread that owns the WAL. Everything queued during one fsync is written with the next, so batches grow
+/// with load and there is no timer to tune. A failed write or fsync ends the process, because a retried fsync does not
+/// guarantee durability.</summary>
 public sealed class LogLane : ILog, IDisposable
 {
     private readonly Lock _gate = new();
@@ -49,7 +49,7 @@ public sealed class LogLane : ILog, IDisposable
         }
     }
 
-    /// <summary>Writes what was posted before, then closes the log in good order.</summary>
+    /// <summary>Writes all queued batches, then closes the WAL cleanly.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -87,7 +87,7 @@ public sealed class LogLane : ILog, IDisposable
                 tasks.Clear();
             }
 
-            // A lane that failed does not come here: what it was to write is not to be taken for whole.
+            // Skipped after a failure, so that an incomplete WAL is not marked as cleanly closed.
             _writer.Log.Close();
         }
         catch (Exception fault)
@@ -131,7 +131,7 @@ public sealed class LogLane : ILog, IDisposable
             mustSync |= turn.Output.MustSync;
         }
 
-        // What need not be durable goes to the disk with what must be.
+        // Writes that need no fsync are synced with the next write that does.
         if (mustSync)
             _writer.Log.Sync();
         _observer?.OnWritten(batch);

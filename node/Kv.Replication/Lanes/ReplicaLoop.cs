@@ -2,8 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Replication;
 
-/// <summary>The thread that owns a replica: it takes what has gathered in the inbox, and tells it when a heartbeat
-/// interval has passed. It never waits for anything else.</summary>
+/// <summary>The Raft thread. It passes events from the inbox to the replica, and a tick every heartbeat interval. It
+/// blocks only on the inbox.</summary>
 public sealed class ReplicaLoop : IDisposable
 {
     private readonly Replica _replica;

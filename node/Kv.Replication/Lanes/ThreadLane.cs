@@ -3,11 +3,10 @@ using Kv.Storage;
 
 namespace Kv.Replication;
 
-/// <summary>One thread that does what is posted to it, in order. What is posted is a batch, not a request, so a lock
-/// around the queue is cheap. The queue has no bound of its own, because each of its posters has one: the replica
-/// takes no more requests than its inbox and the log's uncommitted limit allow, and the store seals no batch while many
-/// wait to be committed. A failure of the work ends the lane and is told to the owner, which ends the
-/// process.</summary>
+/// <summary>A thread that runs posted work in order. Each item is a whole batch, so the lock on the queue is cheap. The
+/// queue is unbounded because its producers have limits: the replica limits queued requests and uncommitted entries,
+/// and the store limits batches that wait for a commit. An exception stops the thread and is reported to the owner,
+/// which ends the process.</summary>
 public sealed class ThreadLane : ILane, IDisposable
 {
     private readonly Lock _gate = new();
@@ -15,7 +14,7 @@ public sealed class ThreadLane : ILane, IDisposable
     private readonly Queue<Action> _waiting = new();
     private readonly Action<string, Exception> _onFault;
     private readonly Thread _thread;
-    private bool _isSleeping; // guarded by _gate, as the next
+    private bool _isSleeping; // this field and the next are guarded by _gate
     private bool _isStopping;
 
     public ThreadLane(string name, Action<string, Exception> onFault)
@@ -36,8 +35,8 @@ public sealed class ThreadLane : ILane, IDisposable
         }
     }
 
-    /// <summary>Does what was posted before, then ends the thread. What is posted from now on, by the lane itself or by
-    /// those that end later, is dropped: work that goes from step to step is taken up at the next start.</summary>
+    /// <summary>Runs the queued work, then stops the thread. Work posted later is dropped; multi-step jobs resume at
+    /// the next start.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -49,7 +48,7 @@ public sealed class ThreadLane : ILane, IDisposable
         }
 
         if (Thread.CurrentThread == _thread)
-            return; // it ends once this work has
+            return; // the thread exits after the current work
         _thread.Join();
         _wake.Dispose();
     }
@@ -76,7 +75,7 @@ public sealed class ThreadLane : ILane, IDisposable
         }
     }
 
-    // False at the end.
+    // Returns false when the thread is stopping and the queue is empty.
     private bool TryTake([MaybeNullWhen(false)] out Action work)
     {
         while (true)

@@ -1,17 +1,16 @@
 namespace Kv.Replication;
 
-/// <summary>When ticks are due: on a fixed beat, so that one that came late does not delay those after it. Counted from
-/// the last one, each a few milliseconds late on a busy machine, an election timeout would last half as long again.
-/// However many were missed, one is made up for: a process that was stopped for a minute must not take it for a minute
-/// of silence.</summary>
+/// <summary>Schedules ticks at a fixed rate, so that a late tick does not delay later ones. Accumulated delays would
+/// stretch an election timeout by half on a busy machine. Missed ticks collapse into one, so that a process that was
+/// paused for a minute does not conclude that its peers were silent.</summary>
 internal struct TickSchedule(long start, long interval)
 {
     private long _last = start;
 
-    /// <summary>How long until the next one; at most zero if it is due. In the units of the clock.</summary>
+    /// <summary>The time until the next tick, in clock units. Zero or negative if a tick is due.</summary>
     public readonly long Left(long now) => _last + interval - now;
 
-    /// <summary>Whether one is due, which is done with then.</summary>
+    /// <summary>Consumes a tick if one is due.</summary>
     public bool TryTake(long now)
     {
         long passed = (now - _last) / interval;

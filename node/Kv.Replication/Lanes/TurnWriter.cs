@@ -3,8 +3,8 @@ using Kv.Storage.Log;
 
 namespace Kv.Replication;
 
-/// <summary>Puts a turn into the log, in the order in which it must be there: the snapshot that replaces what was, the
-/// entries after it, and the state that makes both count. A lane of any kind does the syncing.</summary>
+/// <summary>Writes a batch to the WAL in the required order: the snapshot, the entries, then the hard state. The caller
+/// syncs.</summary>
 public sealed class TurnWriter(LogWriter log, SnapshotFiles snapshots)
 {
     public LogWriter Log => log;

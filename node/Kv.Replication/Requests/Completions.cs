@@ -1,8 +1,7 @@
 namespace Kv.Replication;
 
-/// <summary>Proposals whose outcome is known, told together: one hop to the thread pool for a whole batch, and each
-/// answer is written by the thread that tells it. The apply lane fills one and hands it over with
-/// <see cref="Send"/>.</summary>
+/// <summary>Completes a batch of proposals in one thread pool work item, which also writes their responses. The apply
+/// thread fills it and then calls <see cref="Send"/>.</summary>
 internal sealed class Completions : IThreadPoolWorkItem
 {
     private readonly List<Proposal> _settled = [];

@@ -3,7 +3,7 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>A change of the membership on its way through the log, and who waits for its outcome.</summary>
+/// <summary>A proposed membership change, with a task for its result.</summary>
 public sealed class ConfProposal(ConfChange change)
 {
     private readonly TaskCompletionSource<KvError> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -12,7 +12,7 @@ public sealed class ConfProposal(ConfChange change)
 
     public Task<KvError> Done => _done.Task;
 
-    /// <summary>In ticks of the replica.</summary>
+    /// <summary>The deadline, in replica ticks.</summary>
     internal long Deadline { get; set; }
 
     internal void Finish(KvError error) => _done.TrySetResult(error);

@@ -2,10 +2,9 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>Requests that were passed on to the leader. They come back as entries of the log, without the tag that
-/// leads from an entry proposed here to who waits for it, so they are found by the number that the entry carries. The
-/// replica adds them before they leave, the apply lane takes them out. On a leader there are none, and then all this
-/// costs is a look at a number.</summary>
+/// <summary>Tracks requests that were forwarded to the leader. Their entries come back without the tag that links a
+/// local entry to its proposal, so they are matched by request ID. The Raft thread adds a request before sending it,
+/// and the apply thread removes it. On a leader the table is empty and costs only a counter check.</summary>
 public sealed class ForwardedRequests
 {
     private readonly Lock _gate = new();
@@ -22,7 +21,8 @@ public sealed class ForwardedRequests
 
     internal void Add(ConfProposal proposal) => Add(proposal.Change.Id, new Waiter(null, Round: 0, proposal));
 
-    /// <summary>The proposal that made this entry, if somebody waits for it; whoever calls may settle it.</summary>
+    /// <summary>Returns the proposal that waits for this entry, if any. The caller gains the right to complete it.
+    /// </summary>
     internal Proposal? Claim(ReadOnlySpan<byte> entry)
     {
         if (IsEmpty || !TryReadId(entry, out ulong id) || !TryTake(id, out Waiter waiter))
@@ -33,7 +33,7 @@ public sealed class ForwardedRequests
     internal ConfProposal? Take(ulong changeId) =>
         !IsEmpty && TryTake(changeId, out Waiter waiter) ? waiter.Change : null;
 
-    /// <summary>Nobody waits for it any more.</summary>
+    /// <summary>Removes a proposal that is no longer awaited.</summary>
     internal void Remove(Proposal proposal)
     {
         if (!IsEmpty && TryReadId(proposal.Entry.Span, out ulong id))

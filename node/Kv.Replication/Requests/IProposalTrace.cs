@@ -1,9 +1,8 @@
 namespace Kv.Replication;
 
-/// <summary>Is told how far a request has come, if somebody wants to know of just that one. Others have none, so it
-/// costs them a look at a field.</summary>
+/// <summary>Receives the progress of one traced request. Untraced requests pay only for a null check.</summary>
 public interface IProposalTrace
 {
-    /// <summary>The entry is committed, and about to be applied here. The apply lane's, so it must be quick.</summary>
+    /// <summary>Called on the apply thread just before the committed entry is applied. Must be fast.</summary>
     void OnApplying(ulong term, ulong index);
 }

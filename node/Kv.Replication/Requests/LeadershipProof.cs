@@ -1,25 +1,25 @@
 namespace Kv.Replication;
 
-/// <summary>Whether this member leads, of which it cannot be sure by itself: one that was paused, or is cut off, takes
-/// itself for the leader until it hears otherwise. What proves it is a round of reads, and for how long is a matter of
-/// what the proof is for:
+/// <summary>Confirms that this member is still the leader, for lease renewals. A paused or partitioned leader does not
+/// know that it has been replaced. A ReadIndex round confirms leadership, and the result is reused for a limited time:
 /// <code>
-///   round begins      used              it is over
-/// ──────┼───────────────┼─────────────────────┤          no longer than an election timeout
-///            ┼ another is elected at the earliest
-///            ├──────── time to live + election timeout ────────┤   the least it gives any lease
+///   round starts    lease renewed      proof expires
+/// ──────┼───────────────┼─────────────────────┤          at most one election timeout
+///            ┼ earliest election of another leader
+///            ├───────────── TTL + election timeout ────────────┤   the new leader's minimum for a lease
 /// </code>
-/// So a lease that is kept alive by such a proof lives as long as its client was told, even if another leads by then.
-/// Any thread's.</summary>
+/// A lease renewed under a valid proof therefore lasts its full TTL, even if the leader has changed.
+/// Thread-safe.</summary>
 public sealed class LeadershipProof(ReplicaView view, TimeProvider time, TimeSpan goodFor)
 {
     private volatile Round _last = new(0, 0);
 
-    /// <summary>The term in which this member leads as far as it knows; 0 if it does not, or has yet to apply what was
-    /// there before it.</summary>
+    /// <summary>The term in which this member believes it is the leader. 0 if it is not, or has not yet applied the
+    /// entries of earlier terms.</summary>
     public ulong Term => view.SettledTerm;
 
-    /// <summary>The same if that is proven; 0 if it is not, or not any more.</summary>
+    /// <summary>The term in which this member's leadership is confirmed; 0 if there is no confirmation, or if it has
+    /// expired.</summary>
     public ulong ProvenTerm
     {
         get
@@ -30,7 +30,7 @@ public sealed class LeadershipProof(ReplicaView view, TimeProvider time, TimeSpa
         }
     }
 
-    /// <summary>To be called before the round is asked for.</summary>
+    /// <summary>Must be called before the ReadIndex request is made.</summary>
     public Round Begin() => new(view.SettledTerm, time.GetTimestamp());
 
     public void End(Round round, ReadOutcome outcome)
@@ -39,6 +39,6 @@ public sealed class LeadershipProof(ReplicaView view, TimeProvider time, TimeSpa
             _last = round;
     }
 
-    /// <summary>A round of reads that is under way.</summary>
+    /// <summary>A ReadIndex round and its start time.</summary>
     public sealed record Round(ulong Term, long BegunAt);
 }

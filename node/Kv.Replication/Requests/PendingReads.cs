@@ -2,10 +2,10 @@ using Kv.Raft;
 
 namespace Kv.Replication;
 
-/// <summary>Rounds of reading: asked of the cluster, then waiting for this member to have applied what the cluster
-/// named. One round is under way at a time; those that come meanwhile wait for it to be answered.
-/// <para>Each round has a number that no other member gives: a leader that is an etcd of 3.6 or older knows the rounds
-/// of all its followers by their numbers alone.</para></summary>
+/// <summary>Tracks batches of linearizable reads. A batch gets a read index from the leader, then waits until this
+/// member has applied it. Only one ReadIndex request is in flight; later batches queue behind it.
+/// <para>Request IDs are unique across members, because a leader running etcd 3.6 or older identifies its followers'
+/// requests by ID alone.</para></summary>
 internal sealed class PendingReads(RequestIds ids, int ticksMax, int retryTicks)
 {
     private readonly Queue<ReadBatch> _waiting = new();
@@ -21,11 +21,11 @@ internal sealed class PendingReads(RequestIds ids, int ticksMax, int retryTicks)
         AskNext(raft);
     }
 
-    /// <summary>The cluster named an index. Those who came while it was asked are asked for next.</summary>
+    /// <summary>Handles a ReadIndex response, then sends the request for the next queued batch.</summary>
     public void OnReadState(ReadState state, ulong applied, RaftNode raft)
     {
         if (_asked is not { } batch || batch.Context != state.Context)
-            return; // an answer to a question that was given up
+            return; // a response to an abandoned request
         _asked = null;
         if (batch.IsProofOnly || applied >= state.Index)
             batch.Finish(ReadOutcome.Confirmed);
@@ -40,8 +40,8 @@ internal sealed class PendingReads(RequestIds ids, int ticksMax, int retryTicks)
             _unapplied.Dequeue().Finish(ReadOutcome.Confirmed);
     }
 
-    /// <summary>Another leads: the round under way may have been lost with the one before. Its readers are told so, as
-    /// in etcd, and ask again.</summary>
+    /// <summary>Handles a leader change, which may have lost the request in flight. As in etcd, its readers get an
+    /// error and retry.</summary>
     public void OnLeader(RaftNode raft)
     {
         _asked?.Finish(ReadOutcome.LeaderChanged);

@@ -3,24 +3,25 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>Requests whose outcome somebody waits for, in the order they came, which is also the order in which their
-/// time runs out. The apply lane answers them on its own; this only proposes them and ends those that nobody
-/// answers.
-/// <para>As in etcd, a request without a leader is not refused but waits for one until its time is up: the client's own
-/// retry must not become a storm while an election is under way.</para>
-/// <para>Unlike in etcd, a request that a former leader had been given does not wait for all that time. What the former
-/// leader saved of it comes before the first entry of the next one; once that is committed, and it was not among what
-/// came, it is lost but for a message that is still on its way, and its client is told so.</para></summary>
-/// <param name="ticksMax">How long a request may wait.</param>
-/// <param name="graceTicks">How long one of a former leader may still wait when the next one has committed.</param>
+/// <summary>Submits proposals to Raft and times them out. They are queued in arrival order, which is also deadline
+/// order. The apply thread completes the ones that get applied.
+/// <para>As in etcd, a request waits for a leader until its deadline instead of failing, which avoids retry storms
+/// during an election.</para>
+/// <para>Unlike in etcd, a request sent to a former leader times out early. If its entry survived, it precedes the new
+/// leader's first entry. So if it has not appeared shortly after that entry commits, it is almost certainly lost.
+/// </para></summary>
+/// <param name="ticksMax">The request timeout.</param>
+/// <param name="graceTicks">How long a request sent to a former leader may wait after the new leader's first commit.
+/// </param>
 internal sealed class PendingRequests(
     RaftNode raft, ForwardedRequests forwarded, TimeoutReasons reasons, int ticksMax, int graceTicks)
 {
     private readonly Queue<Waiter> _proposals = new();
-    private readonly Queue<Waiter> _orphans = new(); // given to a former leader
+    private readonly Queue<Waiter> _orphans = new(); // sent to a former leader
     private readonly Queue<ConfProposal> _changes = new();
 
-    // In no log, and on the way to none: nobody leads, or who does hands over.
+    // Proposals that have not been appended or forwarded, because there is no leader, or because leadership is being
+    // transferred.
     private readonly Queue<(Proposal Proposal, long Round)> _unsent = new();
     private readonly Queue<ConfProposal> _unsentChanges = new();
     private long _now;
@@ -39,7 +40,7 @@ internal sealed class PendingRequests(
             _changes.Enqueue(proposal);
     }
 
-    /// <summary>Somebody leads now who did not before.</summary>
+    /// <summary>Called when a new leader is known.</summary>
     public void OnLeader()
     {
         HashSet<Proposal> unsent = [.. _unsent.Select(each => each.Proposal)];
@@ -53,7 +54,7 @@ internal sealed class PendingRequests(
         OfferUnsent();
     }
 
-    /// <summary>The leader of this term has committed its first entry.</summary>
+    /// <summary>Called when the current leader has committed its first entry.</summary>
     public void OnTermCommitted()
     {
         for (int left = _orphans.Count; left > 0; left--)
@@ -65,7 +66,7 @@ internal sealed class PendingRequests(
         }
     }
 
-    // To be called when there may be somebody to propose to.
+    // Retries the unsent proposals. Call this whenever a leader may have become available.
     private void OfferUnsent()
     {
         for (int left = _unsent.Count; left > 0; left--)
@@ -83,9 +84,8 @@ internal sealed class PendingRequests(
         }
     }
 
-    /// <summary>Another leader's entry has taken the place of one proposed here, which is left to run out of time: its
-    /// outcome is not known, only that it will not be told here. Or it never left, the leader having gone in between;
-    /// then it waits for the next one.</summary>
+    /// <summary>Handles a proposal that Raft dropped. If it was never sent, it is queued for the next leader. If
+    /// another leader's entry overwrote it, its outcome is unknown and it is left to time out.</summary>
     public void OnDropped(in Entry entry)
     {
         bool neverLeft = entry.Id == EntryId.Zero;
@@ -140,7 +140,7 @@ internal sealed class PendingRequests(
             ended.Send();
     }
 
-    // False if it was refused, and told so.
+    // Returns false if the proposal was rejected and completed with an error.
     private bool TryOffer(Proposal proposal, long round)
     {
         if (proposal.OnlyInTerm is not 0 and var term)
@@ -162,7 +162,7 @@ internal sealed class PendingRequests(
         }
     }
 
-    // What a leader has decided must not outlive its term: another one may know better.
+    // A decision that a leader made is valid only in its term, because the next leader may have newer information.
     private bool TryOfferIn(ulong term, Proposal proposal, long round)
     {
         bool leads = raft.Role == RaftRole.Leader && raft.Term == term;
@@ -200,7 +200,7 @@ internal sealed class PendingRequests(
         ended.Send();
     }
 
-    // A proposal is used again for others, so its round tells which is meant; the deadline is a tick.
+    // Proposals are pooled, so Round identifies which use of the object this waiter refers to. Deadline is in ticks.
     private readonly record struct Waiter(Proposal Proposal, long Round, long Deadline, bool IsCutShort = false)
     {
         public bool IsWaiting => Proposal.IsWaiting(Round);

@@ -3,40 +3,40 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>One request on its way through the log, and who waits for its outcome. It travels with its log entry, so
-/// that the apply lane finds it without looking it up, and comes back to a pool when its outcome was read.
-/// <para>Two may want to end it: the apply lane, and the replica when time is up. Whoever claims it first may write
-/// the outcome; the other leaves it alone. One that ran out of time is not pooled, because its entry may still be in
-/// the log and name it.</para></summary>
+/// <summary>A pooled, awaitable write request. It is attached to its log entry, so the apply thread needs no lookup to
+/// find it.
+/// <para>The apply thread and the replica's timeout may race to complete it; the first to claim it sets the result. A
+/// proposal that timed out is not returned to the pool, because its log entry may still refer to it.</para></summary>
 public sealed class Proposal : IValueTaskSource<KvError>
 {
     private const long Waiting = 1;
     private const long RoundStep = 2;
 
-    // Continuations run where the outcome is told: the completer tells a whole batch on one pool thread.
+    // Continuations run inline, so one pool thread handles a whole batch of completions.
     private ManualResetValueTaskSourceCore<KvError> _outcome;
 
-    // The round times two, and one more while somebody waits: claiming and checking the round are one step.
+    // Twice the round, plus one while the proposal is pending. One compare-and-swap thus checks the round and claims
+    // it.
     private long _state;
 
     /// <summary>The bytes of the log entry; owned by the log from the moment of proposing.</summary>
     public ReadOnlyMemory<byte> Entry { get; private set; }
 
-    /// <summary>What the apply lane answers.</summary>
+    /// <summary>The response, which the apply thread writes.</summary>
     public Reply Reply { get; } = new();
 
-    /// <summary>When it was applied here, by the clock of whoever observes that; 0 if it was not, or nobody
-    /// does.</summary>
+    /// <summary>When the entry was applied, by the apply observer's clock. 0 if it was not applied or there is no
+    /// observer.</summary>
     public long AppliedAt { get; internal set; }
 
-    /// <summary>The term in which it may be proposed, by this member as its leader; 0 if it does not matter when, and
-    /// by whom.</summary>
+    /// <summary>If nonzero, the proposal is accepted only while this member is the leader of this term.</summary>
     internal ulong OnlyInTerm { get; private set; }
 
-    /// <summary>Who is told how far it has come; mostly nobody.</summary>
+    /// <summary>Receives the proposal's progress; null unless the request is traced.</summary>
     internal IProposalTrace? Trace { get; private set; }
 
-    /// <summary>Which use of this pooled object this is; see <see cref="TryClaim"/>.</summary>
+    /// <summary>A generation counter that identifies the current use of this pooled object; see <see cref="TryClaim"/>.
+    /// </summary>
     internal long Round => Volatile.Read(ref _state) / RoundStep;
 
     internal bool MayBePooled { get; private set; }
@@ -45,7 +45,7 @@ public sealed class Proposal : IValueTaskSource<KvError>
 
     private bool IsInBacklog { get; set; }
 
-    /// <summary>Makes it ready for a request; the task is to be awaited once.</summary>
+    /// <summary>Prepares the proposal for a new request. The returned task must be awaited exactly once.</summary>
     public ValueTask<KvError> Begin(ReadOnlyMemory<byte> entry, IProposalTrace? trace = null, ulong onlyInTerm = 0)
     {
         Entry = entry;
@@ -67,17 +67,19 @@ public sealed class Proposal : IValueTaskSource<KvError>
         Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _outcome.OnCompleted(continuation, state, token, flags);
 
-    /// <summary>Whether nobody has ended that round yet.</summary>
+    /// <summary>Whether the given round is still pending.</summary>
     internal bool IsWaiting(long round) => Volatile.Read(ref _state) == (round * RoundStep) + Waiting;
 
-    /// <summary>Takes the right to end this round; false if another has it, or the round is over.</summary>
+    /// <summary>Takes the exclusive right to complete the given round. Returns false if it is already claimed or
+    /// finished.</summary>
     internal bool TryClaim(long round)
     {
         long ended = round * RoundStep;
         return Interlocked.CompareExchange(ref _state, ended, ended + Waiting) == ended + Waiting;
     }
 
-    /// <summary>For whoever claimed it: what <see cref="Tell"/> will say.</summary>
+    /// <summary>Sets the result that <see cref="Tell"/> will deliver. The caller must have claimed the proposal.
+    /// </summary>
     internal void Settle(KvError error, bool entryMayStillCome)
     {
         Error = error;
@@ -86,7 +88,7 @@ public sealed class Proposal : IValueTaskSource<KvError>
 
     internal void EnterBacklog() => IsInBacklog = true;
 
-    /// <summary>Whether it was in the backlog; it is not any more.</summary>
+    /// <summary>Clears the backlog flag and returns whether it was set.</summary>
     internal bool TryLeaveBacklog()
     {
         bool was = IsInBacklog;

@@ -3,18 +3,18 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>The door through which requests enter the log, from any thread. Refuses at once what cannot go in: more
-/// than a request may hold, or more requests than the member keeps up with.</summary>
+/// <summary>Submits requests to the Raft log from any thread. It rejects a request immediately if it is too large or
+/// the member is overloaded.</summary>
 public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int requestBytesMax)
 {
-    // As many as clients of a busy node keep in flight; what exceeds it is left to the garbage collector.
+    // About as many as a busy node has in flight. Proposals beyond this number are not pooled.
     private const int PooledMax = 4096;
 
-    // How far apply may lag behind commit before more is refused, as in etcd.
+    // New requests are rejected if the applied index lags the commit index by more than this, as in etcd.
     private const ulong UnappliedMax = 5000;
 
-    // A request has two election timeouts more than this until it is given up: what waits for so long still comes
-    // through in time.
+    // The longest acceptable queueing time. The request timeout is two election timeouts longer, so a request that
+    // queues this long still completes.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentQueue<Proposal> _pool = new();
@@ -22,7 +22,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
     private int _pooled;
     private long _unappliedRefusals;
 
-    /// <summary>What waits for its outcome, and how much may.</summary>
+    /// <summary>Counts and limits the pending writes.</summary>
     public WriteBacklog Backlog { get; init; } = new(Patience, TimeProvider.System);
 
     /// <summary>Requests refused so far because applying was too far behind.</summary>
@@ -38,7 +38,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
         return proposal;
     }
 
-    /// <summary>Gives back a proposal whose outcome and reply have been read.</summary>
+    /// <summary>Returns a proposal to the pool, after its result and reply have been read.</summary>
     public void Return(Proposal proposal)
     {
         if (proposal.TryLeaveBacklog())
@@ -49,8 +49,8 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
         _pool.Enqueue(proposal);
     }
 
-    /// <summary>Proposes an entry; the outcome comes when it is applied here. The proposal is to be given back then,
-    /// whatever the outcome.</summary>
+    /// <summary>Proposes an entry. The task completes when the entry is applied locally or fails. The caller must then
+    /// return the proposal to the pool.</summary>
     public ValueTask<KvError> Propose(
         Proposal proposal, ReadOnlyMemory<byte> entry, IProposalTrace? trace = null)
     {
@@ -71,11 +71,10 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
             : new ValueTask<KvError>(KvError.Overloaded);
     }
 
-    /// <summary>Proposes what is first in line: it is never refused for load, as it takes load off the member or keeps
-    /// the cluster in order.</summary>
-    /// <param name="onlyInTerm">For what only the leader of a term may decide: if this member does not lead in it any
-    /// more, the proposal is refused, and neither passed on to whoever leads nor kept for later. 0 for all
-    /// else.</param>
+    /// <summary>Proposes a priority request, which is never rejected because of load. Use it for requests that reduce
+    /// load or keep the cluster healthy.</summary>
+    /// <param name="onlyInTerm">If nonzero, the proposal is rejected unless this member is the leader of that term. It
+    /// is never forwarded or queued.</param>
     public ValueTask<KvError> ProposeFirst(
         Proposal proposal, ReadOnlyMemory<byte> entry, IProposalTrace? trace = null, ulong onlyInTerm = 0)
     {

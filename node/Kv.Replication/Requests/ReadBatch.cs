@@ -1,8 +1,7 @@
 namespace Kv.Replication;
 
-/// <summary>Readers that share one round of asking the cluster how far the log is committed. All that ask while a
-/// round is under way wait for the next one, since a round begun earlier may not cover what was committed
-/// since.</summary>
+/// <summary>Linearizable reads that share one ReadIndex round. A read that arrives during a round must wait for the
+/// next one, because the current round may miss newer commits.</summary>
 public sealed class ReadBatch
 {
     private readonly TaskCompletionSource<ReadOutcome> _done =
@@ -12,32 +11,32 @@ public sealed class ReadBatch
 
     public Task<ReadOutcome> Done => _done.Task;
 
-    /// <summary>Whether the round has yet to begin, so that a read that comes now may share it. One that was given up
-    /// before it began will never begin: whoever shared it would be told of the end of others.</summary>
+    /// <summary>Whether a new read may join this batch. That requires that its round has not started and that the batch
+    /// has not already failed.</summary>
     public bool IsOpen => Volatile.Read(ref _context) == 0 && !_done.Task.IsCompleted;
 
-    /// <summary>Whether the round is only to prove who leads, so that nobody waits until what was committed is applied
-    /// here.</summary>
+    /// <summary>Whether the round only confirms leadership, and so does not wait for the read index to be applied.
+    /// </summary>
     public bool IsProofOnly { get; init; }
 
-    /// <summary>Names the round in messages between members; zero before it begins.</summary>
+    /// <summary>The ID of the ReadIndex request; zero until the round starts.</summary>
     internal ulong Context
     {
         get => Volatile.Read(ref _context);
         set => Volatile.Write(ref _context, value);
     }
 
-    /// <summary>In ticks of the replica.</summary>
+    /// <summary>The deadline, in replica ticks.</summary>
     internal long Deadline { get; set; }
 
     internal void Finish(ReadOutcome outcome) => _done.TrySetResult(outcome);
 }
 
-/// <summary>How a round of reading ended.</summary>
+/// <summary>The result of a ReadIndex round.</summary>
 public enum ReadOutcome
 {
-    /// <summary>The cluster has answered, and this member has applied all that was committed when the round began,
-    /// unless that was not asked for.</summary>
+    /// <summary>A quorum confirmed the read index and, unless the round only confirms leadership, this member has
+    /// applied it.</summary>
     Confirmed,
 
     LeaderChanged,

@@ -1,12 +1,12 @@
 namespace Kv.Replication;
 
-/// <summary>Numbers for requests, unlike any this member gave before, over restarts too. As etcd makes them:
+/// <summary>Generates request IDs that are unique for this member, even across restarts. The layout is etcd's:
 /// <code>
 /// 63        48 47                            8 7       0
 /// | member id |  milliseconds at start (40 b)  | counter |
 /// </code>
-/// The counter overflows into the milliseconds, which time has long passed by at the next start. Safe from any
-/// thread.</summary>
+/// The counter overflows into the milliseconds field, which assumes that the clock has passed that value by
+/// the next start. Thread-safe.</summary>
 public sealed class RequestIds
 {
     private const int MemberShift = 48;

@@ -2,8 +2,8 @@ using Kv.Raft;
 
 namespace Kv.Replication;
 
-/// <summary>A question for a whole picture of Raft, all of one moment; on a leader it has the progress of each
-/// member. Rarely asked: <see cref="ReplicaView"/> has what is needed often.</summary>
+/// <summary>A request for a consistent copy of Raft's status, including each member's progress on a leader. For values
+/// that are needed often, use <see cref="ReplicaView"/>.</summary>
 public sealed class StatusQuery
 {
     private readonly TaskCompletionSource<RaftStatus> _done =

@@ -3,8 +3,8 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>Says why a request probably ran out of time, by etcd's rules: the leader changed while it waited, or there
-/// was no connection to whom it needed all that time.</summary>
+/// <summary>Picks the error for a timed-out request by etcd's rules, which check for a leader change or a lost peer
+/// connection while the request waited.</summary>
 internal sealed class TimeoutReasons(RaftNode raft, INetwork network, ReplicaOptions options)
 {
     private long _now;
@@ -12,13 +12,13 @@ internal sealed class TimeoutReasons(RaftNode raft, INetwork network, ReplicaOpt
 
     public void OnTick() => _now++;
 
-    /// <summary>Somebody leads now who did not before.</summary>
+    /// <summary>Called when a new leader is known.</summary>
     public void OnLeader() => _ledSince = _now;
 
-    /// <summary>For a request that waited for so many ticks.</summary>
+    /// <summary>Returns the error for a request that timed out after the given number of ticks.</summary>
     public KvError Explain(int ticks)
     {
-        // The old leader may have been gone for two election timeouts before the new one was elected.
+        // The old leader may have failed up to two election timeouts before the new one was elected.
         long start = _now - ticks;
         if (start < _ledSince && start > _ledSince - (2 * options.ElectionTicks))
             return KvError.TimeoutDueToLeaderFailure;

@@ -2,30 +2,31 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Replication;
 
-/// <summary>Says whether one more request may wait for the log. By Little's law a request waits for as long as those
-/// before it take to come through; one that would wait beyond its time is better refused at once than worked for in
-/// vain. How many come through in a second is measured while many wait; few may always wait, so that a burst after a
-/// quiet time, of which no measure says anything, is taken as etcd takes it.
+/// <summary>Admission control for writes. By Little's law, a request's wait is the backlog divided by the throughput. A
+/// request that would time out anyway is rejected immediately. Measured throughput shows capacity only under load, so a
+/// fixed backlog is always allowed. A burst after an idle period is thus accepted, as in etcd.
 /// <code>
-///   may wait = max(AlwaysMax, come through in a second * patience)
+///   backlog limit = max(AlwaysMax, writes per second * patience)
 /// </code>
-/// Any thread's. A request costs two interlocked additions.</summary>
-/// <param name="patience">How long a request may wait for its outcome.</param>
+/// Thread-safe. A request costs two interlocked additions.</summary>
+/// <param name="patience">How long a request may wait for its result.</param>
 public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
 {
-    /// <summary>So many may wait however long it takes.</summary>
+    /// <summary>This many requests may be pending regardless of throughput.</summary>
     public const long AlwaysMax = 20_000;
 
-    // More are not done any faster, and cost more each: see "Four times the load" in docs/performance.md.
+    // A larger backlog does not raise throughput and makes each request more expensive; see "Four times the load" in
+    // docs/performance.md.
     private const long BusyFrom = 2000;
     private static readonly TimeSpan StandsStillAfter = TimeSpan.FromSeconds(1);
 
-    // How often the clock is looked at: once in so many outcomes, and counted over no less than this time, since
-    // outcomes are told in batches.
+    // The clock is read once per this many completions. Each sample covers at least SpanMin, because completions come
+    // in batches.
     private const long EndsPerLook = 256;
     private static readonly TimeSpan SpanMin = TimeSpan.FromMilliseconds(100);
 
-    // A slow moment, as of a disk that stalls, is not to count at once for all that come after it.
+    // The weight of the old estimate in the moving average, which keeps a brief disk stall from cutting the limit
+    // sharply.
     private const double Remembered = 0.8;
 
     private readonly Lock _gate = new();
@@ -35,20 +36,21 @@ public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
     private double _perSecond;
     private long _refused;
 
-    /// <summary>Requests whose outcome is not known yet.</summary>
+    /// <summary>The number of pending requests.</summary>
     public long Waiting => Volatile.Read(ref _cells.Begun) - Volatile.Read(ref _cells.Ended);
 
-    /// <summary>Requests turned away so far.</summary>
+    /// <summary>The number of requests rejected so far.</summary>
     public long Refused => Interlocked.Read(ref _refused);
 
-    /// <summary>How many may wait now.</summary>
+    /// <summary>The current backlog limit.</summary>
     public long WaitingMax => Math.Max(AlwaysMax, (long)(Volatile.Read(ref _perSecond) * patience.TotalSeconds));
 
-    /// <summary>Whether the log has enough to do without more, and does it. What stands still must not keep others from
-    /// being heard.</summary>
+    /// <summary>Whether the backlog is large and is making progress. A stalled backlog does not count, because
+    /// backpressure would then block other requests indefinitely.</summary>
     public bool IsBusy => Waiting >= BusyFrom && time.GetElapsedTime(Volatile.Read(ref _lastLook)) < StandsStillAfter;
 
-    /// <summary>False if it would wait too long; else <see cref="End"/> is to be called once.</summary>
+    /// <summary>Admits a request, or returns false if it would wait too long. Call <see cref="End"/> once for each
+    /// admitted request.</summary>
     public bool TryBegin()
     {
         long waiting = Waiting;
@@ -62,7 +64,7 @@ public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
         return true;
     }
 
-    /// <summary>For what is never turned away.</summary>
+    /// <summary>Admits a request without checking the limit.</summary>
     public void Begin() => Interlocked.Increment(ref _cells.Begun);
 
     public void End()
@@ -88,7 +90,7 @@ public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
         }
     }
 
-    // On cache lines of their own: those who begin and those who end are seldom the same threads.
+    // The counters are on separate cache lines, because different threads usually update them.
     [StructLayout(LayoutKind.Explicit, Size = 192)]
     private struct Cells
     {

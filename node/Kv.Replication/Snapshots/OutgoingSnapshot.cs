@@ -3,9 +3,8 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>A snapshot on its way to another member: the message, and after it the bytes of the page file as of the
-/// message's index. Whoever got it disposes it when all is sent, or given up; until then the page file keeps the space
-/// of what it shows. For one thread at a time.</summary>
+/// <summary>A snapshot being sent to another member: the Raft message, followed by the database file at the message's
+/// index. It pins that version's pages until it is disposed. Not thread-safe.</summary>
 public sealed class OutgoingSnapshot : IDisposable
 {
     private readonly StoreSnapshot _store;
@@ -16,24 +15,24 @@ public sealed class OutgoingSnapshot : IDisposable
         _store = store;
     }
 
-    /// <summary>Complete: with the index, the term and the members of what is sent, and the document that etcd up to
-    /// 3.6 wants to find in it.</summary>
+    /// <summary>The snapshot message, with the index, term and membership of the data, and the v2 store that etcd up to
+    /// 3.6 expects.</summary>
     public Message Message { get; }
 
     public NodeId To => Message.To;
 
-    /// <summary>How many bytes of the page file follow the message.</summary>
+    /// <summary>The size of the database file that follows the message.</summary>
     public long Bytes => _store.Bytes;
 
-    /// <summary>Fills <paramref name="destination"/> with the bytes from <paramref name="offset"/> on; the count is
-    /// short only at the end.</summary>
+    /// <summary>Reads the file from <paramref name="offset"/> into <paramref name="destination"/>. Returns a short
+    /// count only at the end.</summary>
     public int Read(long offset, Span<byte> destination) => _store.Read(offset, destination);
 
     public void Dispose() => _store.Dispose();
 
-    /// <summary>Completes a message of Raft's, which says only who is to be sent a snapshot and what the least is that
-    /// it must contain. All that the message says is read from what is sent; null if that cannot go with this
-    /// message: it is older than wanted, or from a later term than the message.</summary>
+    /// <summary>Opens a snapshot for a Raft message, which gives the recipient and the minimum index. The snapshot's
+    /// metadata is read from the store. Returns null if the store is behind that index, or its term is unknown or later
+    /// than the message's.</summary>
     internal static OutgoingSnapshot? Begin(Backend backend, Message wanted)
     {
         StoreSnapshot store = backend.BeginSnapshot();

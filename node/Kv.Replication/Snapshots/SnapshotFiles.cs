@@ -9,41 +9,42 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>The files that stand beside the snapshot records of the log. A snapshot from the leader goes through these
-/// steps, each durable before the next; what a crash between any two of them leaves is made up at the next start:
+/// <summary>Manages the files in the snap directory. A snapshot from the leader goes through these steps, each durable
+/// before the next:
 /// <code>
-/// receiver    index.snap.db is whole                        else it is never looked at
-/// log lane    term-index.snap, the record, the commit index else the member is as before, and is sent another
-/// apply lane  index.snap.db takes the name db               else that is done at the start (<see cref="Recover"/>)
+/// thread     step                                           after a crash in this step
+/// receiver   write index.snap.db                            the file is ignored
+/// WAL        write term-index.snap, record, commit index    the leader sends another snapshot
+/// apply      rename index.snap.db to db                     <see cref="Recover"/> renames it at startup
 /// </code></summary>
 public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
 {
     private const string ReceivedSuffix = ".snap.db";
     private const int IndexDigits = 16;
 
-    /// <summary>Where they are.</summary>
     public string Directory => files.Snapshots;
 
     public string LogDirectory => files.Log;
 
-    // The newest snapshot recorded since the start; the log lane's.
+    // The index of the newest snapshot recorded since startup. Used only on the WAL thread.
     private ulong _recorded;
 
-    /// <summary>Notes in the log that all up to a snapshot of the leader is in the page file that was received. It
-    /// counts once the commit index that goes with it is on disk. The log lane's.</summary>
+    /// <summary>Records a snapshot from the leader in the WAL. It takes effect once the matching commit index is on
+    /// disk. Call on the WAL thread.</summary>
     public void RecordReceived(LogWriter writer, Snapshot snapshot)
     {
         var record = new LogSnapshot(snapshot.Id.Index, snapshot.Id.Term, ConfStates.ToLog(snapshot.Conf));
 
-        // etcd up to 3.6 starts from this document. One of 3.8 sends none, and a file without it would be broken.
+        // etcd up to 3.6 needs this v2 store to start. An etcd 3.8 leader sends none, and a .snap file without it would
+        // be invalid.
         if (!snapshot.Data.IsEmpty)
             Save(record, snapshot.Data);
         _recorded = Math.Max(_recorded, record.Index);
         writer.AppendSnapshot(record);
     }
 
-    /// <summary>Notes in the log that all up to a snapshot of this member's own is in its page file; returns when that
-    /// is durable. One that was overtaken by the leader's is passed over. The log lane's.</summary>
+    /// <summary>Records a local snapshot in the WAL and syncs it. Does nothing if a snapshot from the leader has
+    /// superseded it. Call on the WAL thread.</summary>
     public void RecordOwn(
         LogWriter writer, in LogSnapshot snapshot, ReadOnlyMemory<byte> members, ICheckpointObserver? observer)
     {
@@ -52,8 +53,8 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         Save(snapshot, members, observer);
         _recorded = snapshot.Index;
 
-        // A reader passes over snapshots beyond the commit index, and of that the log may lag behind: it does not have
-        // to be durable otherwise. Yet what comes before this snapshot is given up now.
+        // WAL readers ignore snapshots beyond the commit index, and the WAL's commit index may lag. Raise it now,
+        // because the entries before this snapshot are about to be purged.
         LogState state = writer.State;
         writer.AppendState(state with { Commit = Math.Max(state.Commit, snapshot.Index) });
         writer.AppendSnapshot(snapshot);
@@ -61,8 +62,8 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         observer?.OnRecorded(snapshot.Index);
     }
 
-    /// <summary>Deletes received page files that the member is past, and the oldest files of the membership until
-    /// <paramref name="keep"/> are left, 0 for all; returns how many of these. The log lane's.</summary>
+    /// <summary>Deletes obsolete received database files, and all but the newest <paramref name="keep"/> .snap files (0
+    /// keeps all). Returns the number of .snap files deleted. Call on the WAL thread.</summary>
     public int Purge(ulong applied, int keep)
     {
         foreach (string name in disk.List(files.Snapshots))
@@ -74,14 +75,11 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         return keep > 0 ? SnapDirectory.Purge(disk, files.Snapshots, keep) : 0;
     }
 
-    /// <summary>Says whether the page file that was received with a snapshot can take this one's place, and with what
-    /// message that is to be passed on. The receiver asks before: once it is in the log there is no way back. Reads a
-    /// few pages.
-    /// <para>etcd names the entries that it had applied when the snapshot was wanted, and sends what it has when it
-    /// comes to it: a later state. Were that installed as told, the page file would be ahead of the log, and after a
-    /// crash nobody could tell it from a log that was lost in part. So it is taken for what it is: the file says at
-    /// which entry it was left, with which members (not that of etcd 3.4, which does not know the
-    /// term).</para></summary>
+    /// <summary>Validates a received database file by reading a few pages, and returns the message to pass to Raft.
+    /// This must happen first, because recording the snapshot in the WAL cannot be undone.
+    /// <para>etcd may send a file that is newer than the index in its message. Installing it at that index would put
+    /// the database ahead of the WAL, which after a crash looks like lost WAL data. So the returned message has the
+    /// file's own index and membership, except for etcd 3.4, whose files do not record the term.</para></summary>
     public bool TryAdmit(
         Message message, [NotNullWhen(true)] out Message? admitted, [NotNullWhen(false)] out string? finding)
     {
@@ -128,8 +126,8 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         return (new Snapshot(new EntryId(store.Term, store.Index), conf, members.ToV2StoreJson()), null);
     }
 
-    // Who is in the cluster at the index of the page file, when the message tells it of an earlier one. The page file
-    // has two records of that, each of which may be wrong in data of an older etcd; see MembershipRecovery.
+    // Returns the membership at the database file's index, if the message describes an earlier one. The file has two
+    // membership records, and older etcd versions may have left either one wrong; see MembershipRecovery.
     private static ConfState? LaterConf(ConfState told, StoreSnapshot store)
     {
         ConfState stored = ConfStates.Stored(store) ?? told;
@@ -139,9 +137,9 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         return ConfStates.AreAlike(told, listed) ? told : null;
     }
 
-    /// <summary>Lets the received page file take the name of the one in use, for good. Those who have the old one open
-    /// keep it.</summary>
-    /// <exception cref="CorruptDataException">It is not what the log says it is.</exception>
+    /// <summary>Durably renames the received database file over the current one. Open handles to the old file stay
+    /// valid.</summary>
+    /// <exception cref="CorruptDataException">The received file is older than the WAL's snapshot record.</exception>
     public void PutInPlace(ulong index)
     {
         string received = files.ReceivedPageFile(index);
@@ -152,17 +150,17 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         disk.SyncDirectory(files.Snapshots);
     }
 
-    /// <summary>Replaces the store, the parts of which stay the same objects, by the received page file. To be called
-    /// on the apply lane.</summary>
+    /// <summary>Replaces the store's contents with the received database file, keeping the store's objects. Call on the
+    /// apply thread.</summary>
     public void Install(Snapshot snapshot, StoreParts store)
     {
         PutInPlace(snapshot.Id.Index);
         store.Restore(disk, files.PageFile, stored => MembershipRecovery.Of(snapshot, stored));
     }
 
-    /// <summary>Brings the files in step with the log, before any of them is opened: a received page file that the log
-    /// counts on takes its place, and what was only begun is removed.</summary>
-    /// <exception cref="PageFileLockedException">Another process works with these files.</exception>
+    /// <summary>Finishes an interrupted snapshot installation and deletes incomplete files. Call at startup, before the
+    /// files are opened.</summary>
+    /// <exception cref="PageFileLockedException">Another process is using the files.</exception>
     public void Recover(LogSummary log)
     {
         if (!disk.DirectoryExists(files.Snapshots))
@@ -182,8 +180,8 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         if (newest > applied && disk.FileExists(files.ReceivedPageFile(newest)))
             PutInPlace(newest);
 
-        // What is left the log does not count on: the member is past it, or it never got into the log, and the leader
-        // sends another. It may be as large as all the rest.
+        // Any other received file is obsolete, or was never recorded in the WAL and will be sent again. Delete it,
+        // because it may be as large as the database.
         Purge(ulong.MaxValue, keep: 0);
     }
 

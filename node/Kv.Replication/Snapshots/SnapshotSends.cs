@@ -2,21 +2,21 @@ using Kv.Raft;
 
 namespace Kv.Replication;
 
-/// <summary>Snapshots that are being sent, and those that were of late: from each on the log must be kept, since it is
-/// the log that brings the member from there to the present. Kept until 30 s after the end, as in etcd, since the
-/// member has yet to install it. (etcd shortens its log not at all meanwhile; here it is kept from the oldest
-/// of these on.)</summary>
+/// <summary>Tracks current and recent snapshot transfers, so that the entries after each snapshot stay in the log for
+/// the recipient to catch up. As in etcd, they are kept for 30 s after the transfer, while the recipient installs it.
+/// etcd suspends log compaction during that time; this node still compacts up to the oldest such snapshot.</summary>
 internal sealed class SnapshotSends(long keepTicks)
 {
-    // As in etcd. More members than that want one at a time only in a cluster of more than that many.
+    // etcd's limit on concurrent transfers. Only a cluster with more members than this can reach it.
     private const int UnderWayMax = 16;
 
     private readonly Dictionary<NodeId, (ulong Index, long? Ended)> _sends = [];
 
-    /// <summary>The oldest of them; null if there is none.</summary>
+    /// <summary>The lowest index of the tracked snapshots; null if there are none.</summary>
     public ulong? OldestIndex { get; private set; }
 
-    /// <summary>False if the member is being sent one already, or too many are.</summary>
+    /// <summary>Returns false if the member already has a transfer in progress, or if there are too many transfers.
+    /// </summary>
     public bool TryBegin(NodeId to, ulong index)
     {
         int underWay = 0;
@@ -37,7 +37,7 @@ internal sealed class SnapshotSends(long keepTicks)
             _sends[to] = send with { Ended = now };
     }
 
-    /// <summary>Forgets those that ended long ago; true if there were any.</summary>
+    /// <summary>Removes finished transfers whose retention has expired. Returns true if there were any.</summary>
     public bool Expire(long now)
     {
         if (_sends.Count == 0)

@@ -7,8 +7,8 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>The Auth service. Passwords are hashed here, before a request is logged, so that no other member ever
-/// sees one, and are taken out of the requests: whatever tells of those later cannot tell of them
+/// <summary>The Auth service. Passwords are hashed before a request is proposed, so other members never see them. They
+/// are also cleared from the request, so they cannot leak if the request is later written to a diagnostic log
 /// (CVE-2021-28235).</summary>
 internal sealed class AuthCalls(
     LoggedRequests log,
@@ -32,7 +32,7 @@ internal sealed class AuthCalls(
 
     public override Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
     {
-        gate.Identify(context); // without a token everybody may ask, with a wrong one nobody
+        gate.Identify(context); // no token is required, but an invalid one is rejected
         return Task.FromResult(new AuthStatusResponse
         {
             Header = headers.Now(),
@@ -47,12 +47,13 @@ internal sealed class AuthCalls(
         string password = request.Password;
         request.Password = "";
 
-        // A change of the password before there is a token would let the old one in: then it is compared again.
+        // If the password changes before the token is issued, the old password would grant access. So the check is
+        // repeated whenever the auth revision has changed.
         ulong checkedAt;
         AuthenticateResponse response;
         do
         {
-            await reads.ConfirmAsync(); // before anything is said: this member may be late to hear of a user
+            await reads.ConfirmAsync(); // this member may not have applied the new user yet
             if (!auth.IsEnabled)
                 throw Refusal.ToException(KvError.AuthNotEnabled);
             checkedAt = auth.Revision;
@@ -106,7 +107,8 @@ internal sealed class AuthCalls(
     {
         Caller caller = await RequireRootAsync(context);
 
-        // Without a password what is logged is the hash that was sent, or none: then no password is right.
+        // If the request has no password, the hash sent by the client is proposed. If there is no hash either, no
+        // password will match.
         string password = request.Password;
         request.Password = "";
         if (password.Length > 0)
@@ -209,7 +211,8 @@ internal sealed class AuthCalls(
     private async Task LogAsync(InternalRaftRequest request, ServerCallContext context) =>
         await log.ProposeAsync(request, await RequireRootAsync(context));
 
-    // Who may not makes no work and no entries. This member may be late to hear that somebody may.
+    // Rejects non-root callers before they cause any work or log entries. Waits for a read index first, because this
+    // member may not have applied a recent role grant yet.
     private async Task<Caller> RequireRootAsync(ServerCallContext context)
     {
         await reads.ConfirmAsync();

@@ -4,8 +4,9 @@ using Log = Kv.Server.Logging.Log;
 
 namespace Kv.Server.Calls;
 
-/// <summary>What comes of an exception that a call let through. It ends that call alone, unless it tells of damage:
-/// then others may have read from damaged pages what looked sound, and the node must not go on.</summary>
+/// <summary>Handles exceptions that escape from a gRPC method. Normally only that call fails. If the exception reports
+/// corrupt data, the node must stop, because other calls may have read plausible but wrong data from the damaged pages.
+/// </summary>
 internal sealed class CallFaults(ILogger log, Action<string, Exception> onDamage)
 {
     public void OnFaulted(string method, Exception fault)

@@ -6,21 +6,20 @@ using Membershippb;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Downgrades of the cluster, as clients ask for them. From then on members one minor version older than the
-/// cluster may take the places of those that there are; the leader lowers the cluster's version, and ends the
-/// downgrade once all members are as old (<see cref="Upkeep.DowngradeWatch"/>). All of it goes through the
-/// log.</summary>
+/// <summary>Handles cluster downgrade requests. Once a downgrade is enabled, members can be replaced by members one
+/// minor version older. The leader lowers the cluster version and ends the downgrade when all members run the older
+/// version (<see cref="Upkeep.DowngradeWatch"/>). Every step goes through the Raft log.</summary>
 internal sealed class Downgrades(MemberBook members, LoggedRequests log, LinearizableReads reads)
 {
-    /// <summary>Says whether a downgrade could begin now, by etcd's status if not; returns the cluster's version, major
-    /// and minor.</summary>
+    /// <summary>Checks that a downgrade can start now, and throws with etcd's status if not. Returns the cluster
+    /// version as major.minor.</summary>
     public async Task<string> ValidateAsync(string version)
     {
         await CheckAsync(version);
         return Short(members.Version);
     }
 
-    /// <summary>Begins one.</summary>
+    /// <summary>Starts a downgrade.</summary>
     public async Task<string> EnableAsync(string version, Caller caller)
     {
         PeerVersion target = await CheckAsync(version);
@@ -30,8 +29,8 @@ internal sealed class Downgrades(MemberBook members, LoggedRequests log, Lineari
         return before;
     }
 
-    /// <summary>Ends the one that is under way; nothing happens if none is (etcd 3.5 refuses that). Members that are
-    /// older already stay, and so the cluster's version.</summary>
+    /// <summary>Cancels the current downgrade. Does nothing if there is none (etcd 3.5 returns an error). Members that
+    /// were already downgraded stay, so the cluster version stays lowered too.</summary>
     public async Task<string> CancelAsync(Caller caller)
     {
         await reads.ConfirmAsync();
@@ -40,7 +39,7 @@ internal sealed class Downgrades(MemberBook members, LoggedRequests log, Lineari
         return Short(members.Version);
     }
 
-    // "3.6", or "3.6.4", of which the last number does not matter.
+    // Accepts "3.6" or "3.6.4". The patch number is ignored.
     private static bool TryParse(string text, out PeerVersion version) =>
         PeerVersion.TryParse(text, out version) || PeerVersion.TryParse(text + ".0", out version);
 

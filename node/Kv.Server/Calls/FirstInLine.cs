@@ -3,9 +3,9 @@ using Kv.Grpc;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Methods whose calls are never refused for load: those by which leases stay alive or end, by which somebody
-/// finds out how the member does and puts it right, and those that make room. And watches: they are open for days, what
-/// each is owed has a bound of its own, and to cut one makes its client ask for everything anew.</summary>
+/// <summary>The methods that are exempt from load shedding: those that renew or revoke leases, diagnose or repair the
+/// member, or free space. Watches are exempt too: they stay open for days, their buffers have a separate limit, and
+/// dropping one makes its client read everything again.</summary>
 internal static class FirstInLine
 {
     private static readonly FrozenSet<string> Paths = new[]

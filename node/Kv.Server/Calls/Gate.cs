@@ -8,13 +8,13 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Who calls, and whether they may. While auth is off everyone is nobody and may do everything, at the cost
-/// of one read of a field.</summary>
-/// <param name="takesCertificates">Whether a caller without a token is who its certificate names.</param>
+/// <summary>Authenticates and authorizes callers. While auth is disabled, every caller is anonymous and may do
+/// everything, and a check costs one field read.</summary>
+/// <param name="takesCertificates">Whether a caller without a token is identified by its client certificate.</param>
 internal sealed class Gate(AuthBook auth, StoreParts store, IUserTokens tokens, bool takesCertificates)
 {
-    /// <summary>The gateway calls with it: nobody's certificate must speak for whom it calls for. etcd's has one of its
-    /// own, whose name would count otherwise.</summary>
+    /// <summary>Marks calls made by the JSON gateway, which must not be authenticated by a TLS certificate. etcd's
+    /// gateway connects with its own certificate, whose common name would otherwise be taken as the user.</summary>
     public const string GatewayHeader = "grpcgateway-accept";
 
     public const string TokenHeader = "token";
@@ -24,15 +24,16 @@ internal sealed class Gate(AuthBook auth, StoreParts store, IUserTokens tokens, 
 
     public bool IsOpen => !auth.IsEnabled;
 
-    /// <summary>The caller by its token, or else by its certificate; nobody without either. Throws if the token is not
-    /// known.</summary>
+    /// <summary>Identifies the caller by token, or else by certificate. A caller with neither is anonymous. Throws if
+    /// the token is invalid.</summary>
     public Caller Identify(ServerCallContext context)
     {
         Refusal.ThrowIfRefused(Identify(context, out Caller caller));
         return caller;
     }
 
-    /// <summary>The same, which says that the token is not known, so that it can be said in its turn.</summary>
+    /// <summary>Identifies the caller. Returns an error for an invalid token instead of throwing, so that other errors
+    /// can be reported first.</summary>
     public KvError Identify(ServerCallContext context, out Caller caller)
     {
         caller = default;
@@ -44,7 +45,7 @@ internal sealed class Gate(AuthBook auth, StoreParts store, IUserTokens tokens, 
         return KvError.None;
     }
 
-    /// <summary>Only a user with the root role will do.</summary>
+    /// <summary>Throws unless the caller has the root role or auth is disabled.</summary>
     public Caller RequireRoot(ServerCallContext context)
     {
         Caller caller = Identify(context);
@@ -52,7 +53,8 @@ internal sealed class Gate(AuthBook auth, StoreParts store, IUserTokens tokens, 
         return caller;
     }
 
-    /// <summary>The same for one whose token another member passes on; empty if there was none.</summary>
+    /// <summary>Requires the root role for a token forwarded by another member. The token is empty if the client sent
+    /// none.</summary>
     public void RequireRoot(string token)
     {
         Caller caller = default;
@@ -61,7 +63,7 @@ internal sealed class Gate(AuthBook auth, StoreParts store, IUserTokens tokens, 
         Refusal.ThrowIfRefused(auth.CheckRoot(caller.UserName));
     }
 
-    /// <summary>Any user will do.</summary>
+    /// <summary>Throws if auth is enabled and the caller is not authenticated.</summary>
     public Caller RequireUser(ServerCallContext context)
     {
         Caller caller = Identify(context);
@@ -73,7 +75,8 @@ internal sealed class Gate(AuthBook auth, StoreParts store, IUserTokens tokens, 
     public KvError CheckRead(Caller caller, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) =>
         auth.CheckRange(caller, isWrite: false, key, rangeEnd);
 
-    /// <summary>Whether the caller may decide over a lease, and so over the keys that hang on it.</summary>
+    /// <summary>Checks that the caller may control a lease, which requires access to all keys attached to it.
+    /// </summary>
     public KvError CheckLease(Caller caller, long lease) =>
         IsOpen ? KvError.None : PermissionChecks.Lease(store, caller, lease);
 
@@ -82,7 +85,7 @@ internal sealed class Gate(AuthBook auth, StoreParts store, IUserTokens tokens, 
 
     public KvError CheckRead(Caller caller, in WatchRange range) => CheckRead(caller, range.Key, range.RangeEnd);
 
-    /// <summary>Over both branches.</summary>
+    /// <summary>Checks permissions for both branches of a transaction.</summary>
     public KvError CheckTxn(Caller caller, ReadOnlySpan<byte> request) =>
         IsOpen ? KvError.None : PermissionChecks.Txn(store, caller, request);
 
@@ -93,7 +96,7 @@ internal sealed class Gate(AuthBook auth, StoreParts store, IUserTokens tokens, 
         return token?.StartsWith(BearerPrefix, StringComparison.Ordinal) == true ? token[BearerPrefix.Length..] : token;
     }
 
-    // Without making metadata of all headers, where that can be done. Of several of a name the last one counts.
+    // Avoids building the full Metadata collection where possible. If a header is repeated, the last value wins.
     private static string? HeaderOf(ServerCallContext context, string name)
     {
         if (context is not GrpcCall call)

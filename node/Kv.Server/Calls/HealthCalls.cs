@@ -3,8 +3,8 @@ using Grpc.Health.V1;
 
 namespace Kv.Server.Calls;
 
-/// <summary>The standard health service. As in etcd there is one service to ask about, the nameless one, and it
-/// serves for as long as the process does.</summary>
+/// <summary>The standard gRPC health service. As in etcd, only the empty service name is known, and it reports SERVING
+/// for the life of the process.</summary>
 internal sealed class HealthCalls : Health.HealthBase
 {
     public override Task<HealthCheckResponse> Check(HealthCheckRequest request, ServerCallContext context) =>

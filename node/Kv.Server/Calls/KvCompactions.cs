@@ -6,7 +6,8 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>KV.Compact: decided through the log, carried out by each member in the background.</summary>
+/// <summary>Handles KV.Compact. The request goes through the Raft log, and each member then compacts in the background.
+/// </summary>
 internal sealed class KvCompactions(LoggedRequests log, StoreUpkeep upkeep, Gate gate, ResponseHeaders headers)
 {
     private static readonly Method<CompactionRequest, CompactionResponse> Compact = new(
@@ -30,7 +31,8 @@ internal sealed class KvCompactions(LoggedRequests log, StoreUpkeep upkeep, Gate
         }
         catch (RpcException refused) when (request.Physical && refused.Status == AlreadyCompacted)
         {
-            // As etcd has it: whoever comes second is refused when what the first gave up is gone as well.
+            // As in etcd, a repeated physical compaction returns its error only after the earlier compaction has
+            // finished.
             await upkeep.UntilCompactedAsync(request.Revision);
             throw;
         }

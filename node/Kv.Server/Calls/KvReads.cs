@@ -9,11 +9,12 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Range, RangeStream and transactions that only read. Answers are copied from the pages of the store into the
-/// connection, piece by piece as the client takes them, so an answer of any size costs little memory; small ones,
-/// when nothing is to be waited for, are given at once on the thread that read the request.
-/// <para>The order is etcd's: the request itself, then what was acknowledged before it came, then who calls and whether
-/// they may. This member may be late to hear of a user or a right that another has given.</para></summary>
+/// <summary>Handles Range, RangeStream and read-only transactions. Responses are copied from the store's pages to the
+/// connection in chunks, as fast as the client reads, so even a huge response needs little memory. A small response
+/// that needs no waiting is written on the thread that read the request.
+/// <para>The steps follow etcd's order: validate the request, wait for the read index, then authenticate and authorize.
+/// Auth comes last because this member may not yet have applied a user or permission added through another member.
+/// </para></summary>
 internal sealed class KvReads(
     MvccStore store,
     LinearizableReads reads,
@@ -24,11 +25,11 @@ internal sealed class KvReads(
     ReadObserver observer,
     int messageBytes)
 {
-    // Below this an answer is written whole; it is about what a connection's pipe holds anyway.
+    // Responses up to this size are written in one piece. A connection's pipe buffers about this much anyway.
     private const int WholeBytesMax = 64 * 1024;
     private const int PieceBytes = 32 * 1024;
 
-    // Of an answer that leaves piece by piece, so much is on its way at once.
+    // The most bytes of a chunked response that are in flight at once.
     private const int OnItsWayBytes = WholeBytesMax + (2 * PieceBytes);
 
     private static readonly Method<byte[], RangeReply> RangeStreamMethod = new(
@@ -57,7 +58,7 @@ internal sealed class KvReads(
         return Answer(body, call, reply, span);
     }
 
-    /// <summary>Answers a transaction that only reads, without the log.</summary>
+    /// <summary>Serves a read-only transaction without going through the Raft log.</summary>
     public async ValueTask<Status> TxnAsync(ReadOnlyMemory<byte> request, GrpcCall call, MessageWriter reply)
     {
         bool isSerializable = RequestChecks.IsSerializable(request.Span);
@@ -71,7 +72,7 @@ internal sealed class KvReads(
         if (error == KvError.None)
             error = store.ReadTxn(request.Span, headers.ForReply(), reply, out ranges);
 
-        // A transaction that asks for nothing is answered to nobody too.
+        // An empty transaction succeeds even for an anonymous caller.
         error = error == KvError.None && caller.IsNobody
             ? gate.CheckTxn(caller, request.Span)
             : Recheck(caller, error);
@@ -101,7 +102,8 @@ internal sealed class KvReads(
             : WaitAndAnswerAsync(round, request.ToArray(), call, reply);
     }
 
-    // It was checked before it waited; and one that has a span would have waited by itself.
+    // Resumes a call that was parked on a read round. The request is already validated. There is no span, because
+    // traced calls await the round instead of being parked.
     private ValueTask<Status> AnswerAfter(
         ReadRound round, ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply)
     {
@@ -181,7 +183,7 @@ internal sealed class KvReads(
                 taken = responses.WriteAsync(part, context.CancellationToken);
             }
 
-            await taken; // it is copied by now: a client that is slow to take it keeps no pages
+            await taken; // the part is already copied, so a slow client pins no pages
         }
     }
 
@@ -200,8 +202,8 @@ internal sealed class KvReads(
         return gate.CheckRead(caller, range.Key, range.RangeEnd);
     }
 
-    // What was allowed before the read may have been forbidden during it. Nobody was let in because auth was off before
-    // it.
+    // Permissions may have changed during the read. An anonymous caller gets here only if auth was enabled during the
+    // read.
     private KvError Recheck(Caller caller, KvError error)
     {
         if (error != KvError.None || gate.IsOpen)

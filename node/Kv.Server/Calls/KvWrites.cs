@@ -10,9 +10,9 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Put, DeleteRange and Txn on bytes: the request is copied once, from the connection into its log entry, and
-/// the reply once, from where the apply lane wrote it to the connection. What a call allocates is its entry. What is
-/// wrong with the request itself is said first, as in etcd, and only then that nobody knows the caller.</summary>
+/// <summary>Handles Put, DeleteRange and Txn on raw bytes. The request is copied once, from the connection into its log
+/// entry. The response is copied once, from the apply lane's buffer to the connection. The entry is a call's only
+/// allocation. As in etcd, validation errors are reported before authentication errors.</summary>
 internal sealed class KvWrites(
     Proposer proposer, Gate gate, Quota quota, KvReads reads, int txnOpsMax, ProposalObserver observer)
 {
@@ -56,7 +56,7 @@ internal sealed class KvWrites(
         if (error != KvError.None)
             return RefuseAsync(error);
         if (RequestChecks.IsReadOnly(body.Span))
-            return reads.TxnAsync(body, call, reply); // which finds out anew who calls, when it is time
+            return reads.TxnAsync(body, call, reply); // identifies the caller again, after the read index
         error = unknown == KvError.None ? quota.Check(QuotaCost.Txn(body.Span)) : unknown;
         return error == KvError.None ? ProposeAsync(entry, _txns, call, reply) : RefuseAsync(error);
     }

@@ -4,14 +4,15 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Who leads, and how to hand that over.</summary>
+/// <summary>Reports the current leader and transfers leadership.</summary>
 internal sealed class Leadership(Inbox inbox, ReplicaView view, TimeProvider time, TimeSpan patience)
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(10);
 
     public ReplicaView View => view;
 
-    /// <summary>Returns when the other member leads; throws with etcd's status if it does not in time.</summary>
+    /// <summary>Transfers leadership and waits until the target is the leader. Throws with etcd's status on timeout.
+    /// </summary>
     public async Task MoveAsync(NodeId to, CancellationToken cancelled)
     {
         inbox.Post(ReplicaEvent.Transfer(to));

@@ -8,8 +8,8 @@ using Kv.Store.Leases;
 
 namespace Kv.Server.Calls;
 
-/// <summary>The Lease service. Granting and revoking go through the log; how long a lease still lives only the leader
-/// knows.</summary>
+/// <summary>The Lease service. Grants and revocations go through the Raft log. Only the leader knows a lease's
+/// remaining TTL.</summary>
 internal sealed class LeaseCalls(
     LeaseBook book,
     LeaseClock clock,
@@ -55,7 +55,7 @@ internal sealed class LeaseCalls(
         {
             Caller caller = gate.RequireUser(context);
             long id = requestStream.Current.ID;
-            Refusal.ThrowIfRefused(gate.CheckLease(caller, id)); // whoever keeps a lease alive keeps its keys
+            Refusal.ThrowIfRefused(gate.CheckLease(caller, id)); // renewing a lease also keeps its keys alive
             var response = new LeaseKeepAliveResponse { Header = headers.Now(), ID = id };
             response.TTL = await desk.RenewAsync(id, context.CancellationToken);
             await responseStream.WriteAsync(response, context.CancellationToken);

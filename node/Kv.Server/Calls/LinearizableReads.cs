@@ -7,26 +7,26 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Makes sure that what a read finds here is no older than anything acknowledged before the read came. A lone
-/// voter knows that without asking; else readers that come together share one round of asking. The next round begins
-/// when those of the last are being answered: the busier the node, the later, and the more readers share it.</summary>
+/// <summary>Ensures that a read sees every write acknowledged before the read arrived. A sole voter needs no round
+/// trip. Otherwise concurrent readers share one ReadIndex round. The next round starts once the previous round's
+/// readers are being served, so a busier node starts it later and batches more readers.</summary>
 internal sealed class LinearizableReads(
     Inbox inbox, ReplicaView view, TimeSpan patience, Observation observation)
 {
     private readonly Lock _gate = new();
     private ReadRound? _gathering;
 
-    /// <summary>The round under way, until its readers are being answered.</summary>
+    /// <summary>The round in flight. It stays set until its readers are being served.</summary>
     private ReadRound? _asked;
 
-    /// <summary>Whether there is no need to wait.</summary>
+    /// <summary>Whether a linearizable read can be served without a ReadIndex round.</summary>
     public bool IsConfirmed => view.ReadsLocally;
 
-    /// <summary>Returns when the store here holds all that was acknowledged before the call; throws with etcd's
-    /// status if that cannot be found out.</summary>
+    /// <summary>Waits until the local store has every write acknowledged before this call. Throws with etcd's status if
+    /// that cannot be confirmed.</summary>
     public ValueTask ConfirmAsync() => view.ReadsLocally ? ValueTask.CompletedTask : WaitAsync(Join());
 
-    /// <summary>What a read is told that has waited for a round that ended so.</summary>
+    /// <summary>Maps the outcome of a round to the error returned to its readers.</summary>
     public static KvError ErrorOf(ReadOutcome outcome) => outcome switch
     {
         ReadOutcome.LeaderChanged => KvError.LeaderChanged,
@@ -34,7 +34,7 @@ internal sealed class LinearizableReads(
         _ => KvError.None,
     };
 
-    /// <summary>Returns when a round has ended that was joined; throws as <see cref="ConfirmAsync"/> does.</summary>
+    /// <summary>Waits for a round that the caller has joined. Throws like <see cref="ConfirmAsync"/>.</summary>
     public static async ValueTask WaitAsync(ReadRound round)
     {
         using Activity? waiting = Spans.BeginChild("read_index");
@@ -43,13 +43,13 @@ internal sealed class LinearizableReads(
             throw Refusal.ToException(error);
     }
 
-    /// <summary>The next round: it proves what <see cref="ConfirmAsync"/> does. Without a leader one may have to wait,
-    /// as in etcd, until the round before it has timed out as well.</summary>
+    /// <summary>Joins the next round, which gives the same guarantee as <see cref="ConfirmAsync"/>. If there is no
+    /// leader, the reader may also have to wait for the previous round to time out, as in etcd.</summary>
     public ReadRound Join()
     {
         lock (_gate)
         {
-            // A round is closed when the replica takes it in hand; those that come later need one of their own.
+            // A round closes when the replica starts processing it. Readers that arrive later need a new round.
             if (_gathering is { Batch.IsOpen: true } open)
                 return open;
             _gathering = new ReadRound();
@@ -82,7 +82,7 @@ internal sealed class LinearizableReads(
         ReadOutcome outcome = await round.Batch.Done;
         round.Calls.Resume();
 
-        // In line behind them, so that it comes up when the pool is through with their connections.
+        // Queued behind the resumed calls, so the next round starts after the thread pool has served their connections.
         ThreadPool.UnsafeQueueUserWorkItem(static self => self.AskNext(), this, preferLocal: false);
         switch (outcome)
         {

@@ -9,12 +9,12 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Passes requests that are not of the hot path through the log and returns what applying them
-/// answered.</summary>
+/// <summary>Proposes requests that are not on the hot path and returns the result of applying them.</summary>
 internal sealed class LoggedRequests(Proposer proposer, ProposalObserver observer)
 {
-    /// <summary>Throws <see cref="RpcException"/> with etcd's code and text if the request is refused.</summary>
-    /// <param name="onlyInTerm">For what is first in line: see <see cref="Proposer.ProposeFirst"/>.</param>
+    /// <summary>Proposes a request. Throws <see cref="RpcException"/> with etcd's code and text if it is rejected.
+    /// </summary>
+    /// <param name="onlyInTerm">Applies only to priority requests; see <see cref="Proposer.ProposeFirst"/>.</param>
     public async Task<IMessage?> ProposeAsync(
         InternalRaftRequest request, Caller caller = default, ulong onlyInTerm = 0)
     {
@@ -36,12 +36,12 @@ internal sealed class LoggedRequests(Proposer proposer, ProposalObserver observe
         return answer;
     }
 
-    /// <summary>The same for a request whose response is a <typeparamref name="TResponse"/>.</summary>
+    /// <summary>Proposes a request whose response is a <typeparamref name="TResponse"/>.</summary>
     public async Task<TResponse> ProposeAsync<TResponse>(InternalRaftRequest request, Caller caller = default)
         where TResponse : class, IMessage, new() =>
         await ProposeAsync(request, caller) as TResponse ?? new TResponse();
 
-    // What keeps leases and the cluster right, and what makes room.
+    // Requests that maintain leases or the cluster, or that free space, have priority.
     private static bool IsFirstInLine(InternalRaftRequest request) =>
         request.LeaseRevoke is not null
         || request.LeaseCheckpoint is not null

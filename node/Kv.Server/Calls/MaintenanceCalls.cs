@@ -25,7 +25,7 @@ internal sealed class MaintenanceCalls(
 
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
-        // Unknown actions end a member of etcd 3.7.1; see the deviations in docs/differences.md.
+        // An unknown action crashes an etcd 3.7.1 member; see docs/differences.md.
         if (!Enum.IsDefined(request.Action))
             throw Refusal.ToException(KvError.UnknownAlarmAction);
         bool isReading = request.Action == AlarmRequest.Types.AlarmAction.Get;
@@ -92,8 +92,8 @@ internal sealed class MaintenanceCalls(
         };
     }
 
-    /// <summary>Sends the page file as it is now, piece by piece while writes go on, and at last the SHA-256 of all
-    /// that was sent.</summary>
+    /// <summary>Streams a point-in-time copy of the page file, followed by its SHA-256. Writes continue meanwhile.
+    /// </summary>
     public override async Task Snapshot(
         SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {

@@ -4,14 +4,15 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Passes changes of the membership through the log.</summary>
+/// <summary>Proposes membership changes to Raft.</summary>
 internal sealed class MembershipChanges(Inbox inbox, RequestIds ids)
 {
-    /// <summary>Throws with etcd's status if the change is refused, before or after it was logged.</summary>
+    /// <summary>Throws with etcd's status if the change is rejected, either when it is proposed or when it is applied.
+    /// </summary>
     public async Task ProposeAsync(MemberChange change, ulong memberId, ReadOnlyMemory<byte> context) =>
         Refusal.ThrowIfRefused(await TryProposeAsync(change, memberId, context));
 
-    /// <summary>The same, the reason of a refusal as a value.</summary>
+    /// <summary>Proposes a change and returns the error instead of throwing.</summary>
     public async Task<KvError> TryProposeAsync(MemberChange change, ulong memberId, ReadOnlyMemory<byte> context)
     {
         var proposal = new ConfProposal(

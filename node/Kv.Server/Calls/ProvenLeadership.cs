@@ -2,20 +2,22 @@ using Kv.Replication;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Proves that this member leads, for what only a leader may decide. Those who ask together share one round of
-/// asking the cluster, and those who ask soon after it its outcome; so most pay for a look at the clock.</summary>
+/// <summary>Confirms with a quorum that this member is the leader, before it makes a leader-only decision. Concurrent
+/// callers share one round trip, and the result is reused for a short time, so most calls only read the clock.
+/// </summary>
 internal sealed class ProvenLeadership(Inbox inbox, LeadershipProof proof)
 {
     private readonly Lock _gate = new();
     private Task _round = Task.CompletedTask;
 
-    /// <summary>The term in which this member leads as far as it knows; 0 if it does not.</summary>
+    /// <summary>The term in which this member believes it is the leader. 0 if it is not the leader or has not yet
+    /// applied all entries of earlier terms.</summary>
     public ulong Term => proof.Term;
 
-    /// <summary>The same if that is proven already; 0 if not.</summary>
+    /// <summary>The current term if this member's leadership is already confirmed, otherwise 0.</summary>
     public ulong ProvenTerm => proof.ProvenTerm;
 
-    /// <summary>The term in which this member leads; 0 if that could not be proven.</summary>
+    /// <summary>Confirms this member's leadership and returns the term, or 0 if it could not be confirmed.</summary>
     public async ValueTask<ulong> ProveAsync()
     {
         if (proof.Term == 0 || proof.ProvenTerm != 0)

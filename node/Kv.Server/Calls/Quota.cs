@@ -3,20 +3,20 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Keeps the page file below its quota: a request that may add to it is refused when there is no room, and the
-/// first one that is refused raises the NOSPACE alarm through the log, so that all members refuse from then on until
-/// somebody has made room and disarms it. Each member that lacks room raises its own, so that the list of alarms says
-/// where room has to be made.</summary>
+/// <summary>Enforces the storage quota. A request that could grow the page file beyond the quota is rejected. The first
+/// rejection raises the NOSPACE alarm through the Raft log, and all members then reject such requests until an
+/// administrator frees space and disarms the alarm. Each full member raises its own alarm, so the alarm list shows
+/// which members need space.</summary>
 internal sealed class Quota(Backend backend, AlarmBook alarms, LoggedRequests log, ulong memberId, long quotaBytes)
 {
     private int _isRaising;
 
-    // Since the last request that was refused.
+    // Set to 1 when a request does not fit in this member's quota. RaiseAsync resets it.
     private int _lacksRoom;
 
     public long Bytes => quotaBytes;
 
-    /// <summary>Whether a request that may add <paramref name="cost"/> bytes may be proposed.</summary>
+    /// <summary>Checks whether a request that could add <paramref name="cost"/> bytes may be proposed.</summary>
     public KvError Check(long cost)
     {
         if (cost == 0)
@@ -27,8 +27,8 @@ internal sealed class Quota(Backend backend, AlarmBook alarms, LoggedRequests lo
         return KvError.NoSpace;
     }
 
-    /// <summary>To be awaited after <see cref="Check"/> said NoSpace: raises this member's alarm if that has not been
-    /// done, unless it is another member that lacks room.</summary>
+    /// <summary>Await this after <see cref="Check"/> returns NoSpace. It raises this member's alarm, unless the alarm
+    /// is already raised or only another member is full.</summary>
     public async Task RaiseAsync()
     {
         bool lacksRoom = Interlocked.Exchange(ref _lacksRoom, 0) == 1;

@@ -3,7 +3,7 @@ using Kv.Replication;
 
 namespace Kv.Server.Calls;
 
-/// <summary>One round of asking the cluster, and those who wait for it.</summary>
+/// <summary>One ReadIndex round and the calls waiting for it.</summary>
 internal sealed class ReadRound
 {
     public ReadRound()
@@ -13,9 +13,10 @@ internal sealed class ReadRound
 
     public ReadBatch Batch { get; } = new();
 
-    /// <summary>Those that are asked again when the round has ended; others await the batch.</summary>
+    /// <summary>Parked calls, whose handlers are invoked again when the round ends. Other readers await the batch.
+    /// </summary>
     public WaitingCalls Calls { get; }
 
-    /// <summary>How it ended, for who has waited.</summary>
+    /// <summary>The result of the round. Read it only after the round has ended.</summary>
     public ReadOutcome Outcome => Batch.Done.Result;
 }

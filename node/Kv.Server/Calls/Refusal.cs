@@ -3,7 +3,7 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Turns the reasons of the store into the status of a call: the one place where the two meet.</summary>
+/// <summary>Converts store errors to gRPC statuses. No other code does this conversion.</summary>
 internal static class Refusal
 {
     public static Status ToStatus(KvError error) =>

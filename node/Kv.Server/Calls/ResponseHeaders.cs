@@ -4,14 +4,14 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>The header that nearly every response carries: who answers, in which term, at which revision.</summary>
+/// <summary>Builds the header that nearly every response carries: cluster ID, member ID, term and revision.</summary>
 internal sealed class ResponseHeaders(ulong clusterId, ulong memberId, ReplicaView view, MvccStore store)
 {
     public ulong ClusterId => clusterId;
 
     public ulong MemberId => memberId;
 
-    /// <summary>A header with the revision the store has now.</summary>
+    /// <summary>A header with the store's current revision.</summary>
     public ResponseHeader Now() => At(store.CurrentRevision);
 
     public ResponseHeader At(long revision) => new()
@@ -22,9 +22,9 @@ internal sealed class ResponseHeaders(ulong clusterId, ulong memberId, ReplicaVi
         Revision = revision,
     };
 
-    /// <summary>For replies that are written without a message being made.</summary>
+    /// <summary>A header for responses that are serialized directly, without a protobuf object.</summary>
     public ReplyHeader ForReply() => new(clusterId, memberId, view.Term);
 
-    /// <summary>As the Cluster service answers: no revision.</summary>
+    /// <summary>A header for the Cluster service, whose responses carry no revision.</summary>
     public ResponseHeader WithoutRevision() => At(0);
 }

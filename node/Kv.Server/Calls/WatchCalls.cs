@@ -6,8 +6,8 @@ using Kv.Store.Watching;
 
 namespace Kv.Server.Calls;
 
-/// <summary>The Watch service: each call is a <see cref="WatchConversation"/> with the hub, whose responses go to the
-/// client without being decoded.</summary>
+/// <summary>The Watch service. Each call runs as a <see cref="WatchConversation"/>, which forwards the hub's responses
+/// to the client without decoding them.</summary>
 internal sealed class WatchCalls(WatchHub hub, Gate gate, WatchObserver observer)
 {
     private static readonly Method<WatchRequest, WatchOutput> Watch = new(

@@ -7,9 +7,9 @@ using Kv.Store.Watching;
 
 namespace Kv.Server.Calls;
 
-/// <summary>One Watch call. Its two directions do not wait for each other: a client that sends no more requests still
-/// gets its events. There is one exception, which bounds what a client can make us keep: one that does not read what
-/// it is answered is not listened to either, until it reads (<see cref="WatchStream.IsSaturated"/>).</summary>
+/// <summary>One Watch call. Reading and writing are independent, so a client that stops sending requests still gets its
+/// events. One exception bounds memory use: if the client stops reading responses, the server stops reading its
+/// requests until it catches up (<see cref="WatchStream.IsSaturated"/>).</summary>
 internal sealed class WatchConversation
 {
     private readonly Gate _gate;
@@ -17,7 +17,8 @@ internal sealed class WatchConversation
     private readonly ServerCallContext _context;
     private readonly WatchStream _stream;
 
-    // Both hold one token at most: it says that there may be something to read, or to listen for, not how much.
+    // Wake-up signals that hold at most one item: _ready when there may be responses to send, _room when requests may
+    // be read again.
     private readonly Channel<bool> _ready = OneToken();
     private readonly Channel<bool> _room = OneToken();
     private int _isHeldBack;
@@ -30,13 +31,14 @@ internal sealed class WatchConversation
         _stream = hub.OpenStream(() => _ready.Writer.TryWrite(true));
     }
 
-    /// <summary>Runs until the client gives the call up, or sends what is no request.</summary>
+    /// <summary>Runs until the client cancels the call or sends a malformed request.</summary>
     public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchOutput> responses)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken);
         Task listening = ListenAsync(requests, ended.Token);
 
-        // Wakes this direction, which ends the call if that one failed: to be seen, it must be over by then.
+        // Wakes the write loop, which ends the call if the reading task failed. A continuation guarantees that the task
+        // is already faulted when the loop checks it.
         _ = listening.ContinueWith(
             _ => _ready.Writer.TryWrite(true),
             CancellationToken.None,
@@ -92,8 +94,7 @@ internal sealed class WatchConversation
         }
     }
 
-    // The stream is looked at again after saying that somebody waits: else the last word that there is room could have
-    // come just before.
+    // Checks the stream again after setting the flag. Otherwise a wake-up just before the flag was set would be lost.
     private async Task UntilRoomAsync(CancellationToken ended)
     {
         Interlocked.Exchange(ref _isHeldBack, 1);
@@ -101,7 +102,7 @@ internal sealed class WatchConversation
             await _room.Reader.ReadAsync(ended);
     }
 
-    // Whatever makes room wakes the writing direction, which comes by here.
+    // Resumes reading requests. Anything that frees buffer space wakes the write loop, which calls this.
     private void LetListen()
     {
         if (Volatile.Read(ref _isHeldBack) == 1
@@ -127,12 +128,12 @@ internal sealed class WatchConversation
                 _stream.RequestProgress();
                 break;
             default:
-                break; // as etcd: a request of a kind not known is passed over
+                break; // as in etcd, an unknown request type is ignored
         }
     }
 
-    // The range is the one that will be watched, not the one that was written: a permission for one key must not
-    // open all keys after it (GHSA-xg4h-6gfc-h4m8).
+    // Checks the range that will actually be watched, not the range as written in the request. Permission for one key
+    // must not give access to all keys after it (GHSA-xg4h-6gfc-h4m8).
     private string? ReasonToRefuse(WatchRange range)
     {
         Status status;

@@ -3,7 +3,7 @@ using Kv.Grpc;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Methods whose calls wait for the log, and for nothing else.</summary>
+/// <summary>The write methods: their calls wait only for the Raft log.</summary>
 internal static class Writes
 {
     private static readonly FrozenSet<string> Paths = new[]

@@ -1,4 +1,4 @@
 namespace Kv.Server.Cli;
 
-/// <summary>A command cannot do what it was asked; the message says why, to whoever typed it.</summary>
+/// <summary>A CLI command failed. The message is shown to the user.</summary>
 public sealed class CommandFailedException(string message) : Exception(message);

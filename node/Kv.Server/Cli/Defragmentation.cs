@@ -4,7 +4,7 @@ using Kv.Storage.Pages;
 
 namespace Kv.Server.Cli;
 
-/// <summary>Frees the space of a page file that no node holds.</summary>
+/// <summary>Defragments the page file of a stopped node.</summary>
 internal static class Defragmentation
 {
     private const int PagesPerStep = 16_384;

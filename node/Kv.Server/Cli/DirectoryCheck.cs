@@ -6,8 +6,8 @@ using Kv.Storage.Pages;
 
 namespace Kv.Server.Cli;
 
-/// <summary>Looks at all files of a node that is not running, and says what is wrong, where, and how to proceed; also
-/// at what they say of each other: log and page file together must know every entry.
+/// <summary>Checks all files of a stopped node and reports each problem, its location and the remedy. Also checks that
+/// the WAL and the page file together cover every entry.
 /// <code>
 /// log         first ........................ last
 /// page file   .............. consistent index             at least first - 1, at most last
@@ -55,7 +55,8 @@ internal sealed class DirectoryCheck(IDisk disk, string dataDirectory, string? w
             throw new CommandFailedException($"{PagePath} is in use by another process: stop the node first");
     }
 
-    /// <summary>The index of the last entry that the page file has taken in; null if it cannot be told.</summary>
+    /// <summary>Checks the page file. Returns the index of its last applied entry, or null if that cannot be read.
+    /// </summary>
     private ulong? CheckPages()
     {
         if (!disk.FileExists(PagePath))

@@ -2,15 +2,14 @@ using Kv.Storage;
 
 namespace Kv.Server.Cli;
 
-/// <summary>Copies the data directory of a node that is not running, to be kept before something is done to it that
-/// cannot be undone. The copy has its name only when it is whole and on the disk; one that is there is not made
-/// again.</summary>
+/// <summary>Copies the data directory of a stopped node, as a backup before an irreversible change. The copy gets its
+/// final name only when it is complete and synced. An existing copy is left as it is.</summary>
 internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
 {
     private const int ChunkBytes = 1 << 20;
 
-    /// <returns>False if the copy is there already.</returns>
-    /// <exception cref="CommandFailedException">There is nothing to copy, or no room for it.</exception>
+    /// <returns>False if the copy already exists.</returns>
+    /// <exception cref="CommandFailedException">There is nothing to copy, or not enough disk space.</exception>
     public bool Run(string from, string to)
     {
         string source = Path.TrimEndingDirectorySeparator(Path.GetFullPath(from));

@@ -2,12 +2,12 @@ using System.Security.Cryptography;
 
 namespace Kv.Server.Cli;
 
-/// <summary>Reads another stream, and knows the SHA-256 of what was read.</summary>
+/// <summary>Wraps a stream and computes the SHA-256 of the bytes read from it.</summary>
 internal sealed class HashedStream(Stream content) : ForwardStream
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
 
-    /// <summary>Of all bytes read since the last call, in hexadecimal.</summary>
+    /// <summary>Returns the hex SHA-256 of the bytes read since the last call.</summary>
     public string TakeHash() => Convert.ToHexStringLower(_hash.GetHashAndReset());
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -24,7 +24,7 @@ internal sealed class HashedStream(Stream content) : ForwardStream
         return read;
     }
 
-    /// <summary>The content stays open: it is its opener's.</summary>
+    /// <summary>Leaves the inner stream open, because the caller owns it.</summary>
     protected override void Dispose(bool disposing)
     {
         if (disposing)

@@ -1,7 +1,7 @@
 namespace Kv;
 
-/// <summary>The command <c>probe URL</c>: asks a running program how it is, for health checks of containers and tests
-/// of releases. An image has no other program that could. Also compiled into the operator.</summary>
+/// <summary>The <c>probe URL</c> command, which queries a health endpoint for container health checks and release
+/// tests. The images contain no other HTTP client. This file is also compiled into the operator.</summary>
 internal static class HealthProbe
 {
     private const int ExitFailed = 1;
@@ -9,12 +9,11 @@ internal static class HealthProbe
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>Asks once.</summary>
-    /// <param name="url">An address of http or https; certificates are checked as for anybody.</param>
-    /// <param name="output">Gets status and text of the answer.</param>
-    /// <param name="error">Gets what was wrong if there is none.</param>
-    /// <returns>The exit code: 0 if the answer is good, 1 if it is not or does not come, 2 if it is no
-    /// address.</returns>
+    /// <summary>Sends one request.</summary>
+    /// <param name="url">An http or https URL. Certificates are validated with the system defaults.</param>
+    /// <param name="output">Receives the response status and body.</param>
+    /// <param name="error">Receives the error if there is no response.</param>
+    /// <returns>The exit code: 0 on success, 1 for an error status or no response, 2 for an invalid URL.</returns>
     public static async Task<int> RunAsync(string url, TextWriter output, TextWriter error)
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out Uri? address) || address.Scheme is not ("http" or "https"))
@@ -23,7 +22,7 @@ internal static class HealthProbe
             return ExitRefused;
         }
 
-        // Whoever asks for its own health does not mean that of a proxy.
+        // Ignore proxy settings: a health check must reach the process directly.
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patience };
         try
         {

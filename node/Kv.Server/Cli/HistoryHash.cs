@@ -4,8 +4,8 @@ using Kv.Store;
 
 namespace Kv.Server.Cli;
 
-/// <summary>The hash by which members compare their keys, of a file that no node holds. Opens the store as a node
-/// would, but writes nothing, so that it can also be asked of a snapshot.</summary>
+/// <summary>Computes the HashKV hash of a page file that is not in use. It opens the store as a node would but writes
+/// nothing, so it also works on a snapshot file.</summary>
 internal static class HistoryHash
 {
     public static ResultTable Run(IDisk disk, string path, long revision)
@@ -19,7 +19,7 @@ internal static class HistoryHash
             [[new(hash.Hash), new(hash.Revision), new(hash.CompactRevision)]]);
     }
 
-    /// <param name="revision">0 for the last.</param>
+    /// <param name="revision">The revision to hash, or 0 for the latest.</param>
     public static KeyValueHash Compute(IDisk disk, string path, long revision)
     {
         if (!disk.FileExists(path))
@@ -36,7 +36,7 @@ internal static class HistoryHash
         return hash;
     }
 
-    /// <summary>Does nothing: a compaction that was under way stays so.</summary>
+    /// <summary>A lane that discards all work, so an unfinished compaction is not resumed.</summary>
     private sealed class ClosedLane : ILane
     {
         public void Post(Action work)
@@ -44,7 +44,7 @@ internal static class HistoryHash
         }
     }
 
-    /// <summary>Which keys have leases makes no difference to the hash.</summary>
+    /// <summary>A stub: lease attachments do not affect the hash.</summary>
     private sealed class NoLeases : ILeaseAttachments
     {
         public bool Exists(long lease) => false;

@@ -10,9 +10,8 @@ using Kv.Storage.Pages;
 
 namespace Kv.Server.Cli;
 
-/// <summary>The commands that work on the files of a node that is not running, and those that take snapshots of nodes
-/// that are. Names, options and output are those of
-/// etcd's <c>etcdutl</c>, so that scripts made for it go on working.</summary>
+/// <summary>The CLI commands that work on a stopped node's files or take snapshots of running nodes. Names, options and
+/// output match <c>etcdutl</c>, so existing scripts keep working.</summary>
 public sealed class NodeCommands
 {
     private const int ExitOk = 0;
@@ -56,11 +55,11 @@ public sealed class NodeCommands
         _error = error;
     }
 
-    /// <summary>Whether these arguments are for us; all others are flags of the server.</summary>
+    /// <summary>Whether the arguments start with a command name. Otherwise they are server flags.</summary>
     public static bool AreMeant(IReadOnlyList<string> arguments) =>
         arguments.Count > 0 && Names.Contains(arguments[0]);
 
-    /// <summary>The exit code.</summary>
+    /// <summary>Runs the command and returns its exit code.</summary>
     public int Run(IReadOnlyList<string> arguments)
     {
         var root = new RootCommand("Manages snapshots and the data files of a stopped node.")
@@ -99,7 +98,7 @@ public sealed class NodeCommands
         };
     }
 
-    /// <summary>For the pod of a member: what is to be done to its data cannot be undone.</summary>
+    /// <summary>A member's pod runs this before an irreversible change to its data.</summary>
     private Command Copy()
     {
         var directory = DataDirectory();
@@ -117,7 +116,7 @@ public sealed class NodeCommands
         return command;
     }
 
-    // As etcdutl has it, which is a name that this program may have; the server's own is --version.
+    // Matches "etcdutl version", because this program can be invoked as etcdutl. The server uses --version instead.
     private Command Version()
     {
         var command = new Command("version", "Prints the version of etcdutl");
@@ -232,7 +231,7 @@ public sealed class NodeCommands
     private static Option<string> DataDirectory() =>
         new("--data-dir") { Description = "the node's data directory", Required = true };
 
-    /// <summary>Runs a command and writes what it found, or why it could not.</summary>
+    /// <summary>Runs a command and prints its result or error.</summary>
     private int Answer(ParseResult parsed, Func<ResultTable> run)
     {
         if (!Formats.TryGetValue(parsed.GetRequiredValue(_format), out var format))

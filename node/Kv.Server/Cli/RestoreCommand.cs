@@ -6,8 +6,8 @@ using Kv.Storage;
 
 namespace Kv.Server.Cli;
 
-/// <summary><c>snapshot restore</c>: of a file that is named, as etcd's tools do it, or with <c>--from</c> of one that
-/// is fetched, as the container does that prepares the volume of a pod.</summary>
+/// <summary>The <c>snapshot restore</c> command. It restores a local file, as etcdutl does, or fetches the snapshot
+/// given by <c>--from</c>. The container that prepares a pod's volume uses the second form.</summary>
 internal sealed class RestoreCommand
 {
     private readonly IDisk _disk;
@@ -86,7 +86,7 @@ internal sealed class RestoreCommand
         _error = error;
     }
 
-    /// <param name="guard">Runs what is asked and turns what it throws into an exit code.</param>
+    /// <param name="guard">Runs the action and converts its exceptions to an exit code.</param>
     public Command Build(Func<Func<Task>, Task<int>> guard)
     {
         var command = new Command("restore", "Restores an etcd member snapshot to an etcd directory")

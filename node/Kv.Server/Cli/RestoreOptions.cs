@@ -2,7 +2,7 @@ using Kv.Server.Configuration;
 
 namespace Kv.Server.Cli;
 
-/// <summary>What a snapshot is restored into.</summary>
+/// <summary>Describes the member and cluster that a snapshot restore creates.</summary>
 internal sealed record RestoreOptions
 {
     public required string Name { get; init; }
@@ -13,20 +13,19 @@ internal sealed record RestoreOptions
 
     public required string DataDirectory { get; init; }
 
-    /// <summary>Empty if the log has no directory of its own.</summary>
+    /// <summary>Empty if the WAL has no dedicated directory.</summary>
     public required string WalDirectory { get; init; }
 
     public required bool SkipsHashCheck { get; init; }
 
-    /// <summary>By how much the revision is raised, and all before it marked as compacted: so that watchers which have
-    /// seen revisions that the snapshot lacks learn of it. 0 for not at all.</summary>
+    /// <summary>The amount added to the revision, or 0 for none. All earlier revisions are marked compacted, so
+    /// watchers that saw revisions newer than the snapshot get an error and resynchronize.</summary>
     public required long BumpRevision { get; init; }
 
-    /// <summary>The SHA-256 that the whole file has to have, in lower-case hexadecimal, where it comes from elsewhere;
-    /// empty if any will do.</summary>
+    /// <summary>The expected SHA-256 of a fetched snapshot file, in lower-case hex. Empty skips the check.</summary>
     public string Sha256 { get; init; } = "";
 
-    /// <summary>Reads the members and checks what can be checked before any file is touched.</summary>
+    /// <summary>Parses and validates the member list before any file is touched.</summary>
     public static IReadOnlyList<InitialMember> ReadMembers(string members, string name, string peerUrls)
     {
         var faults = new List<string>();

@@ -6,7 +6,7 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Server.Cli;
 
-/// <summary>How results are written; the names are those of <c>--write-out</c>.</summary>
+/// <summary>The output formats of <c>--write-out</c>.</summary>
 public enum OutputFormat
 {
     Simple,
@@ -15,20 +15,20 @@ public enum OutputFormat
     Table,
 }
 
-/// <summary>A column under the three names it has in etcd's tools.</summary>
-/// <param name="Title">In a table, where it is in capitals.</param>
-/// <param name="Field">With <c>-w fields</c>.</param>
-/// <param name="Key">With <c>-w json</c>.</param>
+/// <summary>A column, with the name that etcd's tools use in each output format.</summary>
+/// <param name="Title">The table heading, printed in upper case.</param>
+/// <param name="Field">The name for <c>-w fields</c>.</param>
+/// <param name="Key">The name for <c>-w json</c>.</param>
 public sealed record Column(string Title, string Field, string Key);
 
-/// <summary>A value, and how it is shown to people where that differs: a size is <c>254 kB</c>.</summary>
+/// <summary>A value with an optional human-readable form, such as <c>254 kB</c> for a size.</summary>
 public sealed record Cell(object Value, string? Shown = null)
 {
     public string Text => Shown ?? Convert.ToString(Value, CultureInfo.InvariantCulture)!;
 }
 
-/// <summary>What a command found out.</summary>
-/// <param name="IsList">Whether there may be any number of rows; else there is one.</param>
+/// <summary>The result of a CLI command.</summary>
+/// <param name="IsList">True if there can be any number of rows; false if there is exactly one.</param>
 public sealed record ResultTable(
     IReadOnlyList<Column> Columns, IReadOnlyList<IReadOnlyList<Cell>> Rows, bool IsList = false)
 {

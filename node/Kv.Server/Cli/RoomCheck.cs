@@ -1,9 +1,9 @@
 namespace Kv.Server.Cli;
 
-/// <summary>Asks for room before a long copy, rather than finding out at its end.</summary>
+/// <summary>Checks free disk space before a long copy, so that the command fails early.</summary>
 internal static class RoomCheck
 {
-    /// <exception cref="CommandFailedException">There is not enough.</exception>
+    /// <exception cref="CommandFailedException">There is not enough disk space.</exception>
     public static void Require(long freeBytes, long neededBytes, string directory)
     {
         if (freeBytes < neededBytes)
@@ -14,6 +14,6 @@ internal static class RoomCheck
         }
     }
 
-    /// <summary>What the file system of a directory has left for this user.</summary>
+    /// <summary>Bytes available to the current user on the directory's file system.</summary>
     public static long FreeBytesAt(string directory) => new DriveInfo(directory).AvailableFreeSpace;
 }

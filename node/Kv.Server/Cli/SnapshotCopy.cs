@@ -3,7 +3,7 @@ using Kv.Storage;
 
 namespace Kv.Server.Cli;
 
-/// <summary>Takes the page file out of a snapshot file.
+/// <summary>Extracts the page file from a snapshot file.
 /// <code>
 /// 0                     multiple of 512        + 32
 /// | page file ..................... | SHA-256 of that |
@@ -15,7 +15,7 @@ internal static class SnapshotCopy
     private const int SectorBytes = 512;
     private const int ChunkBytes = 1 << 20;
 
-    /// <summary>Copies to a new file, which is gone again if the checksum is not what it should be.</summary>
+    /// <summary>Copies the pages to a new file, and deletes that file if the checksum does not match.</summary>
     public static void Extract(IDisk disk, string source, string target, bool skipsHashCheck)
     {
         using var snapshot = disk.Open(source, FileAccessMode.Read);
@@ -36,8 +36,8 @@ internal static class SnapshotCopy
             RefuseIfWrong(disk, target, stored, computed);
     }
 
-    /// <summary>Copies what comes to a new file. That it has come to its end is only known then, so the last bytes are
-    /// held back: they may be the checksum.</summary>
+    /// <summary>Copies the pages from a stream to a new file. The length is not known in advance, so the last bytes
+    /// read are always held back in case they are the checksum.</summary>
     /// <returns>The SHA-256 of the pages, in hexadecimal.</returns>
     public static async Task<string> ExtractAsync(
         IDisk disk, Stream source, string name, string target, bool skipsHashCheck, CancellationToken cancelled)
@@ -93,7 +93,7 @@ internal static class SnapshotCopy
             $"expected sha256 {Convert.ToHexStringLower(stored)}, got {Convert.ToHexStringLower(computed)}");
     }
 
-    /// <summary>The SHA-256 of what was copied.</summary>
+    /// <summary>Returns the SHA-256 of the copied bytes.</summary>
     private static byte[] Copy(IFile source, IFile target, long length)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -11,10 +11,10 @@ using Kv.Store;
 
 namespace Kv.Server.Cli;
 
-/// <summary>Makes the data directory of a member of a new cluster from a snapshot. The keys, leases, users and the
-/// version stay; the members are those of the new cluster, and its log begins with an entry for each, all of
-/// them applied. Every member of the new cluster restores the same snapshot with the same settings.
-/// <para>The log is written last: until it is there, no node starts on the directory.</para></summary>
+/// <summary>Creates the data directory for a member of a new cluster from a snapshot. Keys, leases, users and the
+/// version are kept. The membership is replaced, and the new WAL starts with one already applied entry per member.
+/// Every member must restore the same snapshot with the same settings.
+/// <para>The WAL is written last, so a node cannot start on a partly restored directory.</para></summary>
 internal sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
 {
     private const ulong FirstTerm = 1;
@@ -32,10 +32,10 @@ internal sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         Finish();
     }
 
-    /// <summary>The same from a stream.</summary>
+    /// <summary>Restores from a stream.</summary>
     /// <param name="snapshot">The bytes of a snapshot file.</param>
-    /// <param name="name">What to call it.</param>
-    /// <param name="cancelled">Ends it half-way; the directory is then of no use.</param>
+    /// <param name="name">The snapshot's name in error messages.</param>
+    /// <param name="cancelled">Aborts the restore, which leaves the directory unusable.</param>
     /// <returns>The SHA-256 of the pages, in hexadecimal.</returns>
     public async Task<string> RunAsync(Stream snapshot, string name, CancellationToken cancelled)
     {
@@ -105,8 +105,8 @@ internal sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         bucket.Put(key, value);
     }
 
-    /// <summary>A row without content at the new revision raises the last one; the compaction is finished by the
-    /// node's first start.</summary>
+    /// <summary>Raises the store's revision by writing an empty row at the new revision. The node completes the
+    /// compaction when it first starts.</summary>
     private void Bump(PageFile pages, WriteTransaction write, WriteBucket meta)
     {
         Span<byte> revision = stackalloc byte[RevisionLength];
@@ -148,7 +148,7 @@ internal sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
             log.AppendEntry((int)EntryType.ConfChange, FirstTerm, ++index, change);
         }
 
-        // Whom the vote is for makes no difference, as long as all members say the same.
+        // The vote can be for any member, as long as all members record the same one.
         log.AppendState(new LogState(FirstTerm, Vote: _members[0].Id, Commit: index));
         log.AppendSnapshot(new LogSnapshot(index, FirstTerm, ConfStates.ToLog(Conf)));
         log.Sync();

@@ -5,12 +5,12 @@ using Kv.Storage.Pages;
 
 namespace Kv.Server.Cli;
 
-/// <summary>What a snapshot file, or the page file of a node that is not running, holds.</summary>
-/// <param name="Hash">Of all names, keys and values of all buckets, in their order.</param>
-/// <param name="Revision">Of the last change.</param>
-/// <param name="KeyCount">Keys that were not deleted.</param>
-/// <param name="Bytes">Without the checksum at the end of a snapshot file.</param>
-/// <param name="Version">The version of the format; empty before 3.6.</param>
+/// <summary>A summary of a snapshot file, or of a stopped node's page file.</summary>
+/// <param name="Hash">The hash of all bucket names, keys and values, in order.</param>
+/// <param name="Revision">The revision of the last change.</param>
+/// <param name="KeyCount">The number of live keys.</param>
+/// <param name="Bytes">The size, excluding a snapshot file's trailing checksum.</param>
+/// <param name="Version">The storage version; empty before 3.6.</param>
 public sealed record SnapshotStatus(uint Hash, long Revision, long KeyCount, long Bytes, string Version)
 {
     private const int RevisionLength = 17; // a tombstone has one byte more
@@ -63,7 +63,7 @@ public sealed record SnapshotStatus(uint Hash, long Revision, long KeyCount, lon
         return hash;
     }
 
-    /// <summary>Walks the whole history: a key counts if its last entry is no tombstone.</summary>
+    /// <summary>Scans the whole history and counts the keys whose last entry is not a tombstone.</summary>
     private static (long Revision, long KeyCount) ReadKeys(ReadTransaction read)
     {
         long revision = 0;
@@ -77,7 +77,7 @@ public sealed record SnapshotStatus(uint Hash, long Revision, long KeyCount, lon
             revision = BinaryPrimitives.ReadInt64BigEndian(rows.Key);
             byte[] key = Mvccpb.KeyValue.Parser.ParseFrom(rows.Value).Key.ToByteArray();
             if (key.Length == 0)
-                continue; // stands for a revision that was skipped: see restore --bump-revision
+                continue; // a placeholder row written by restore --bump-revision
             if (rows.Key.Length > RevisionLength)
                 living.Remove(key);
             else

@@ -6,27 +6,27 @@ using Kv.Storage;
 
 namespace Kv.Server.Cli;
 
-/// <summary>Restores a snapshot that comes from elsewhere so that it may be tried again and again, and be ended at any
-/// moment: all is made beside the data directory, in one that is called <c>.partial</c>, and takes its place when it is
-/// whole and on the disk. A data directory that is there is never touched, so a member that starts again keeps
-/// what it has.</summary>
+/// <summary>Restores a fetched snapshot in a way that is safe to interrupt and retry. It builds a sibling
+/// <c>.partial</c> directory and renames it once it is complete and synced. An existing data directory is never
+/// changed, so a restarted member keeps its data.</summary>
 internal sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<string, long> freeBytesAt)
 {
-    /// <summary>A file in the data directory that says what it was restored from.</summary>
+    /// <summary>A file in the data directory that records which snapshot it was restored from.</summary>
     public const string MarkerName = "restored-from.json";
 
-    /// <summary>Besides the pages there is a log, whose files are reserved in whole, the next one ahead.</summary>
+    /// <summary>Disk space for the WAL, which preallocates the current segment and the next one.</summary>
     private const long LogBytes = 2 * 64_000_000;
 
     private readonly string _data = Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.DataDirectory));
 
     private string Partial => _data + ".partial";
 
-    /// <param name="from">What to call the snapshot.</param>
-    /// <param name="open">Opens it: its content, and its bytes if they are known beforehand.</param>
-    /// <param name="cancelled">Ends it half-way; the next run begins anew.</param>
-    /// <returns>False if the data directory is there already.</returns>
-    /// <exception cref="CommandFailedException">It is no sound snapshot, or there is no room for it.</exception>
+    /// <param name="from">The snapshot's display name.</param>
+    /// <param name="open">Opens the snapshot and returns its content and, if known, its length.</param>
+    /// <param name="cancelled">Aborts the restore. The next run starts over.</param>
+    /// <returns>False if the data directory already exists.</returns>
+    /// <exception cref="CommandFailedException">The snapshot is invalid, or there is not enough disk space.
+    /// </exception>
     public async Task<bool> RunAsync(
         string from, Func<Task<(Stream Content, long? Bytes)>> open, CancellationToken cancelled)
     {
@@ -66,8 +66,8 @@ internal sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<str
         return true;
     }
 
-    /// <summary>A sound snapshot may be another than the one that was asked for: what stands at a place can be
-    /// replaced, and its checksum is in the same file.</summary>
+    /// <summary>Checks that this is the requested snapshot. The embedded checksum cannot prove that, because the file
+    /// may have been replaced by another valid snapshot.</summary>
     private void RequireAsked(string from, string sha256)
     {
         if (options.Sha256.Length > 0 && options.Sha256 != sha256)

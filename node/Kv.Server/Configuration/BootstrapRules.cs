@@ -1,12 +1,12 @@
 namespace Kv.Server.Configuration;
 
-/// <summary>Reads who the members of a new cluster shall be. A member that has data already knows its cluster, so
-/// there these settings count for nothing, and cannot be wrong.</summary>
+/// <summary>Parses and validates the initial cluster settings. A member that has data already knows its cluster, so it
+/// ignores these settings and any errors in them.</summary>
 internal static class BootstrapRules
 {
     private static readonly string[] Discoveries = ["discovery", "discovery-endpoints"];
 
-    /// <summary>The members by the order in which they are first named; a name may repeat, once for each URL.</summary>
+    /// <summary>Returns the members in order of first appearance. A name appears once for each of its URLs.</summary>
     public static IReadOnlyList<InitialMember> ReadMembers(string text, List<string> faults)
     {
         var members = new List<(string Name, List<NodeUrl> Urls)>();
@@ -30,7 +30,7 @@ internal static class BootstrapRules
         return [.. members.Select(member => new InitialMember(member.Name, NodeUrl.Sort(member.Urls)))];
     }
 
-    /// <summary>Adds what keeps a member without data from starting.</summary>
+    /// <summary>Adds the errors that prevent a member without data from starting.</summary>
     public static void Check(Settings settings, NodeConfiguration configuration)
     {
         // If these flags were ignored, each machine would form a cluster of its own and accept writes.

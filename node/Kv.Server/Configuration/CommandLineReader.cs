@@ -1,10 +1,10 @@
 namespace Kv.Server.Configuration;
 
-/// <summary>Reads arguments as Go's <c>flag</c> package does: <c>-f v</c>, <c>--f v</c>, <c>--f=v</c>; a switch takes a
-/// value only after '='. Unlike there, reading goes on after a fault, to find the others.</summary>
+/// <summary>Parses arguments like Go's <c>flag</c> package: <c>-f v</c>, <c>--f v</c>, <c>--f=v</c>. A boolean flag
+/// takes a value only after '='. Unlike Go, it continues after an error so that all errors are reported.</summary>
 internal static class CommandLineReader
 {
-    /// <summary>False if help was asked for, which ends the reading.</summary>
+    /// <summary>Stops and returns false if help was requested.</summary>
     public static bool Read(IReadOnlyList<string> arguments, Settings settings)
     {
         for (int next = 0; next < arguments.Count;)
@@ -17,7 +17,7 @@ internal static class CommandLineReader
             }
 
             if (argument == "--")
-                continue; // what follows would be refused as the rest is
+                continue; // positional arguments after it are still rejected
 
             (string name, string? text) = Split(argument);
             if (name.Length == 0 || name[0] is '-' or '=')
@@ -54,7 +54,7 @@ internal static class CommandLineReader
         return equals <= 0 ? (body, null) : (body[..equals], body[(equals + 1)..]);
     }
 
-    /// <summary>The number of arguments used up.</summary>
+    /// <summary>Sets the flag and returns the number of extra arguments consumed.</summary>
     private static int Give(Settings settings, Flag flag, string? text, IReadOnlyList<string> arguments, int next)
     {
         int used = 0;
@@ -75,8 +75,8 @@ internal static class CommandLineReader
         return used;
     }
 
-    /// <summary>What follows an unknown flag is most likely its value: to call that a fault too would
-    /// mislead.</summary>
+    /// <summary>Reports an unknown flag. The next argument is probably its value, so it is skipped to avoid a
+    /// misleading second error.</summary>
     private static int Refuse(
         Settings settings, string name, string? text, IReadOnlyList<string> arguments, int next)
     {

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>What came of reading: start, or print something and exit, or refuse.</summary>
+/// <summary>The result of reading the configuration: start the node, print text and exit, or fail.</summary>
 public abstract record ConfigurationOutcome
 {
     /// <param name="Summary">The effective settings, as log fields.</param>
@@ -15,15 +15,15 @@ public abstract record ConfigurationOutcome
     /// <summary>Help or version: exit code 0.</summary>
     public sealed record Print(string Output, string Error) : ConfigurationOutcome;
 
-    /// <summary>One message with all faults: exit code 2.</summary>
+    /// <summary>One message that lists all errors: exit code 2.</summary>
     public sealed record Refuse(string Error) : ConfigurationOutcome;
 }
 
-/// <summary>The world outside, as far as configuration asks it anything.</summary>
+/// <summary>The external inputs needed to read the configuration.</summary>
 /// <param name="Environment">All environment variables.</param>
-/// <param name="ReadFile">The text of a file; throws <see cref="IOException"/> or
+/// <param name="ReadFile">Reads a text file; throws <see cref="IOException"/> or
 /// <see cref="UnauthorizedAccessException"/>.</param>
-/// <param name="HasData">Whether a member has lived in this directory before.</param>
+/// <param name="HasData">Whether the data directory already holds a member's data.</param>
 public sealed record ConfigurationSources(
     IReadOnlyDictionary<string, string> Environment,
     Func<string, string> ReadFile,
@@ -37,12 +37,12 @@ public sealed record ConfigurationSources(
 
     public Func<string, IReadOnlyList<SrvRecord>> LookupSrv { get; init; } = SrvRecord.Lookup;
 
-    /// <summary>The name that the program was started by.</summary>
+    /// <summary>The name under which the program was invoked.</summary>
     public string Program { get; init; } = InvokedName.Own;
 }
 
-/// <summary>From flags, environment and file to a <see cref="NodeConfiguration"/>. As with etcd, a flag goes before a
-/// variable, and a configuration file puts both aside.</summary>
+/// <summary>Builds a <see cref="NodeConfiguration"/> from flags, environment variables or a file. As in etcd, variables
+/// apply only to flags that are not on the command line, and a configuration file replaces both.</summary>
 public static class ConfigurationReader
 {
     public static ConfigurationOutcome Read(IReadOnlyList<string> arguments, ConfigurationSources sources)

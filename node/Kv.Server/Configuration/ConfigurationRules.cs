@@ -2,17 +2,17 @@ using System.Text;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>What no single flag can get wrong, but several together can; in etcd's words where it has some.</summary>
+/// <summary>Validates combinations of flags. Uses etcd's error texts where they exist.</summary>
 internal static class ConfigurationRules
 {
     private const long ElectionMillisecondsMax = 50_000;
     private const int HeartbeatsPerElectionMin = 5;
-    private const int SocketNameBytesMax = 107; // what Linux has room for, without the zero at the end
+    private const int SocketNameBytesMax = 107; // Linux's limit, excluding the terminating zero
 
     private static readonly string[] Listeners =
         ["listen-peer-urls", "listen-client-urls", "listen-client-http-urls", "listen-metrics-urls"];
 
-    /// <summary>Adds what is wrong to <see cref="Settings.Faults"/>.</summary>
+    /// <summary>Adds any errors to <see cref="Settings.Faults"/>.</summary>
     public static void Check(Settings settings)
     {
         foreach (string name in Listeners)

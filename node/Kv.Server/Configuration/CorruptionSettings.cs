@@ -1,9 +1,9 @@
 namespace Kv.Server.Configuration;
 
-/// <summary>When members compare what they hold.</summary>
+/// <summary>Controls when members compare hashes to detect corruption.</summary>
 public sealed record CorruptionSettings
 {
-    /// <summary>Whether a member that starts first compares itself with the others.</summary>
+    /// <summary>Whether a member compares its hash with its peers' at startup.</summary>
     public required bool HasInitialCheck { get; init; }
 
     /// <summary>How often the leader compares the hashes of compactions; null if never.</summary>

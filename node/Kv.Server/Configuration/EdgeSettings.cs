@@ -11,7 +11,7 @@ public sealed record LogSettings
 
     public required LogLevel Level { get; init; }
 
-    /// <summary>Whether lines are JSON, or else columns for people.</summary>
+    /// <summary>True for JSON log lines, false for the human-readable console format.</summary>
     public required bool IsJson { get; init; }
 
     /// <summary><c>stderr</c>, <c>stdout</c>, <see cref="Journal"/> or paths.</summary>
@@ -40,27 +40,27 @@ public sealed record LogRotation
     public bool Compresses { get; init; }
 }
 
-/// <summary>Who may speak plain HTTP with us. A lone <c>*</c> lets everybody.</summary>
+/// <summary>The CORS origins and Host names allowed in non-gRPC HTTP requests. A single <c>*</c> allows all.</summary>
 public sealed record HttpSettings
 {
     public required IReadOnlyList<string> Origins { get; init; }
 
     public required IReadOnlyList<string> Hosts { get; init; }
 
-    /// <summary>Whether the API is there in JSON too.</summary>
+    /// <summary>Whether the JSON gateway is enabled.</summary>
     public bool HasGateway { get; init; } = true;
 }
 
-/// <summary>How users prove who they are.</summary>
+/// <summary>Authentication settings.</summary>
 public sealed record AuthSettings
 {
-    /// <summary>Work to hash a password: so many rounds as two to this.</summary>
+    /// <summary>The bcrypt cost: hashing a password takes 2^cost rounds.</summary>
     public required int BcryptCost { get; init; }
 
-    /// <summary>How long a simple token lives that nobody uses.</summary>
+    /// <summary>The idle time after which a simple token expires.</summary>
     public required TimeSpan TokenLifetime { get; init; }
 
-    /// <summary>How tokens are signed; null if they are simple ones.</summary>
+    /// <summary>JWT signing settings, or null if simple tokens are used.</summary>
     internal JwtSettings? Jwt { get; init; }
 }
 
@@ -72,23 +72,22 @@ public sealed record TlsSettings
 
     public required SslProtocols Versions { get; init; }
 
-    /// <summary>Of TLS 1.2, those that may be used; empty leaves it to the system. Those of TLS 1.3 are always
-    /// allowed, as in etcd.</summary>
+    /// <summary>The allowed TLS 1.2 cipher suites; empty uses the system defaults. TLS 1.3 suites are always allowed,
+    /// as in etcd.</summary>
     public required IReadOnlyList<TlsCipherSuite> CipherSuites { get; init; }
 
-    /// <summary>For how many years a certificate that is made here is valid.</summary>
+    /// <summary>The validity period of a self-signed certificate, in years.</summary>
     public required long SelfSignedYears { get; init; }
 }
 
-/// <summary>What one of the two sides, clients or peers, is secured with. Names of files are empty where none was
-/// given.</summary>
+/// <summary>TLS settings for either client or peer traffic. A file name is empty if it is not configured.</summary>
 public sealed record TlsFiles
 {
     public required string Certificate { get; init; }
 
     public required string Key { get; init; }
 
-    /// <summary>Shown when calling others, in place of the one for serving.</summary>
+    /// <summary>The certificate presented on outgoing connections instead of the server certificate.</summary>
     public required string CallingCertificate { get; init; }
 
     public required string CallingKey { get; init; }
@@ -97,37 +96,40 @@ public sealed record TlsFiles
 
     public string Revoked { get; init; } = "";
 
-    /// <summary>Whether to demand certificates, and to take their common names for users where there is no
-    /// token.</summary>
+    /// <summary>Whether client certificates are required. The common name then identifies a user who sends no token.
+    /// </summary>
     public required bool DemandsCertificates { get; init; }
 
-    /// <summary>Common names, of which a certificate must have one; empty if any will do.</summary>
+    /// <summary>The allowed common names. Empty allows any.</summary>
     public IReadOnlyList<string> AllowedNames { get; init; } = [];
 
-    /// <summary>Hosts, for one of which a certificate must be made; empty if any will do.</summary>
+    /// <summary>A certificate must be valid for one of these hosts. Empty allows any.</summary>
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];
 
-    /// <summary>Whether a certificate is to be made if none is given.</summary>
+    /// <summary>Whether to generate a self-signed certificate if none is configured.</summary>
     public required bool IsAutomatic { get; init; }
 
-    /// <summary>Whether who connects must do so from where its certificate says it lives, if it says that.</summary>
+    /// <summary>Whether an incoming connection's address must match its certificate's SANs, if there are any.
+    /// </summary>
     public bool ChecksAddresses { get; init; }
 
-    /// <summary>Whether the certificate was made here, as those of the others are then, so that nobody can be
-    /// checked.</summary>
+    /// <summary>Whether the certificate was generated by auto TLS. Peers are then assumed to be self-signed too and
+    /// cannot be verified.</summary>
     public bool IsSelfMade { get; init; }
 
     public bool IsGiven => Certificate.Length > 0 || Key.Length > 0;
 
-    /// <summary>Whether the certificate has yet to be made, or found where it was made before.</summary>
+    /// <summary>Whether a self-signed certificate still has to be generated, or loaded from an earlier run.</summary>
     public bool IsToBeMade => IsAutomatic && !IsGiven;
 
-    /// <summary>Whether there is anything to speak TLS with.</summary>
+    /// <summary>Whether a certificate is configured or will be generated.</summary>
     public bool IsPresent => IsAutomatic || IsGiven;
 
-    /// <summary>Whether there is anything to speak with others by: to check them needs no certificate.</summary>
+    /// <summary>Whether any TLS material is configured. A CA bundle alone is enough to verify the remote side.
+    /// </summary>
     public bool IsUsed => IsPresent || TrustedAuthorities.Length > 0;
 
-    /// <summary>Whether who connects must show a certificate: etcd demands it as soon as it could check it.</summary>
+    /// <summary>Whether incoming connections must present a certificate. etcd requires one whenever a trusted CA is
+    /// configured.</summary>
     public bool ChecksClients => DemandsCertificates || TrustedAuthorities.Length > 0;
 }

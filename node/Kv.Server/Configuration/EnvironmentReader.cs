@@ -2,11 +2,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>Reads <c>ETCD_*</c> variables for the flags that the command line leaves open. One that is given both ways
-/// is a fault: which of the two was meant, nobody can say.</summary>
+/// <summary>Reads <c>ETCD_*</c> variables for flags that are not on the command line. Setting a flag in both places is
+/// an error, because the intent is ambiguous.</summary>
 internal static class EnvironmentReader
 {
-    // Read by others than the flags: never called unknown.
+    // These variables are not handled as flags here, but must not be reported as unknown.
     private static readonly string[] Special = ["ETCD_UNSUPPORTED_ARCH", "ETCD_VERIFY", "ETCD_CONFIG_FILE"];
 
     private static readonly Dictionary<string, Flag> ByVariable =
@@ -20,7 +20,7 @@ internal static class EnvironmentReader
             if (!isOurs || text.Length == 0 || Special.Contains(variable))
                 continue;
 
-            // The value is not told: an unknown variable may well hold a password.
+            // The value is not logged, because an unknown variable may hold a password.
             Flag? flag = ByVariable.GetValueOrDefault(variable);
             if (flag is null or { Name: "version" } or { State: FlagState.Removed })
                 settings.Notices.Add(Unrecognized(variable));

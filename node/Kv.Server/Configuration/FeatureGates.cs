@@ -2,12 +2,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>A feature that can be turned on or off; alpha ones are off, beta ones on, unless said otherwise.</summary>
+/// <summary>A feature that can be turned on or off. Alpha features are normally off by default, and beta features on.
+/// </summary>
 public sealed record FeatureGate(string Name, string Stage, bool IsOn);
 
-/// <summary>etcd's feature gates. They are all known, so that its configurations are accepted, and shown in the metrics
-/// as given; what a gate changes is up to who reads it. The checks for corruption are on, other than in etcd: they cost
-/// a walk over the keys at a start, and nothing between compactions.</summary>
+/// <summary>etcd's feature gates. All of them are recognized, so that etcd configurations are accepted, and metrics
+/// show them as configured. A gate has an effect only if a component reads it. Unlike in etcd, the corruption checks
+/// are on by default: they cost one key scan at startup and nothing between compactions.</summary>
 public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
 {
     public const string CompactHashCheck = "CompactHashCheck";
@@ -32,7 +33,7 @@ public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
         new("TxnModeWriteWithSharedBuffer", Beta, IsOn: true),
     ];
 
-    // What etcd 3.5 called these, each a flag of its own.
+    // In etcd 3.5, each of these gates was a separate flag.
     private static readonly (string Flag, string Gate)[] Former =
     [
         ("experimental-compact-hash-check-enabled", CompactHashCheck),
@@ -44,7 +45,7 @@ public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
         ("experimental-txn-mode-write-with-shared-buffer", "TxnModeWriteWithSharedBuffer"),
     ];
 
-    // What is the same here, whatever they say.
+    // Gates that have no effect in kv-node.
     private static readonly (string Gate, string Reason)[] WithoutEffect =
     [
         ("FastLeaseKeepAlive", "lease renewals always use the fast path"),
@@ -95,7 +96,8 @@ public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
         }
     }
 
-    /// <summary>Reads <c>A=true,B=false</c>. The groups AllAlpha and AllBeta set what is not named itself.</summary>
+    /// <summary>Parses <c>A=true,B=false</c>. AllAlpha and AllBeta apply to the gates that are not set individually.
+    /// </summary>
     internal static FeatureGates Read(string text, List<string> faults)
     {
         var given = new Dictionary<string, bool>(StringComparer.Ordinal);

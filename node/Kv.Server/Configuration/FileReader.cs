@@ -4,8 +4,8 @@ using YamlDotNet.Core;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>Reads a YAML file whose keys are the names of the flags. As in etcd's own files, lists may be written as
-/// lists or with commas, and the TLS files stand in two sections.
+/// <summary>Reads a YAML file whose keys are flag names. As in etcd, a list can be a YAML sequence or a comma-separated
+/// string, and the TLS settings are in two nested sections.
 /// <code>
 /// name: m1
 /// listen-client-urls: http://127.0.0.1:2379
@@ -20,7 +20,7 @@ internal sealed class FileReader(string path, Settings settings)
     private const string DiscoverySection = "discovery-config";
     private const string SocketSection = "socket-options";
 
-    /// <summary>Takes all settings of the file whose text is <paramref name="yaml"/>.</summary>
+    /// <summary>Reads all settings from the text in <paramref name="yaml"/>.</summary>
     public void Read(string yaml)
     {
         try
@@ -95,7 +95,8 @@ internal sealed class FileReader(string path, Settings settings)
         },
         (YamlValue.Text text, FlagKind.Number or FlagKind.Count) => ToInteger(text.Value) ?? text.Value,
 
-        // A bare number for a duration is nanoseconds: that is how Go's JSON reads it, so etcd's files hold it.
+        // A duration without a unit is in nanoseconds. Go's JSON decoder reads it that way, so etcd configuration files
+        // use this form.
         (YamlValue.Text text, FlagKind.Duration) => ToInteger(text.Value) is { } number ? $"{number}ns" : text.Value,
         (YamlValue.Text text, _) => text.Value,
         (YamlValue.Sequence list, _) when list.Items.All(item => item is YamlValue.Text) =>

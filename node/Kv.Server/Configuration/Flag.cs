@@ -1,6 +1,6 @@
 namespace Kv.Server.Configuration;
 
-/// <summary>What the text of a flag must be.</summary>
+/// <summary>The type of a flag's value.</summary>
 public enum FlagKind
 {
     Text,
@@ -22,19 +22,19 @@ public enum FlagKind
     List,
 }
 
-/// <summary>What this server does with a flag that is given.</summary>
+/// <summary>How this server treats a flag when it is set.</summary>
 public enum FlagState
 {
     Implemented,
 
-    /// <summary>Accepted, and said to be without effect: nobody is less safe for it.</summary>
+    /// <summary>Accepted, with a notice that it has no effect. Ignoring it does not reduce safety.</summary>
     Ignored,
 
     /// <summary>Selects a way to find the cluster that kv-node lacks. Ignored if the member has data, refused
     /// otherwise.</summary>
     Unsupported,
 
-    /// <summary>etcd itself has given it up and accepts it still.</summary>
+    /// <summary>Obsolete in etcd, which still accepts it.</summary>
     Removed,
 
     /// <summary>An older name of another flag.</summary>
@@ -44,8 +44,8 @@ public enum FlagState
     Gone,
 }
 
-/// <summary>One row of <see cref="FlagTable"/>: all that the parser, the help text, the documentation and the
-/// environment need to know of a flag.</summary>
+/// <summary>One row of <see cref="FlagTable"/>. It describes a flag for the parser, the help text, the documentation
+/// and the environment reader.</summary>
 public sealed record Flag(string Group, string Name, FlagKind Kind, string Default, string Description)
 {
     public FlagState State { get; init; }
@@ -53,10 +53,10 @@ public sealed record Flag(string Group, string Name, FlagKind Kind, string Defau
     /// <summary>Why it is ignored or not supported.</summary>
     public string Reason { get; init; } = "";
 
-    /// <summary>The flag's name today, if it is a former one.</summary>
+    /// <summary>The current name of a renamed flag.</summary>
     public string? Successor { get; init; }
 
-    /// <summary>The words it may be; empty if any will do.</summary>
+    /// <summary>The allowed values. Empty allows any.</summary>
     public IReadOnlyList<string> Choices { get; init; } = [];
 
     /// <summary>Whether its value must not be logged.</summary>

@@ -3,8 +3,8 @@ using System.Text;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>Every flag that etcd knows, from one list: what is parsed, what <c>--help</c> prints, what the
-/// documentation says and which environment variables are read cannot drift apart.</summary>
+/// <summary>All of etcd's flags. Parsing, <c>--help</c>, the documentation and the environment variables all come from
+/// this one list, so they cannot drift apart.</summary>
 public static class FlagTable
 {
     public const string EnvironmentPrefix = "ETCD_";
@@ -18,12 +18,12 @@ public static class FlagTable
         FlagList.Rows.Where(flag => flag.State == FlagState.Former)
             .ToFrozenDictionary(flag => flag.Successor!, StringComparer.Ordinal);
 
-    /// <summary>What etcd 3.5 calls that flag, if it had another name.</summary>
+    /// <summary>Returns the flag's etcd 3.5 predecessor, or null if it was not renamed.</summary>
     public static Flag? FormerOf(string name) => BySuccessor.GetValueOrDefault(name);
 
     public static Flag? Find(string name) => ByName.GetValueOrDefault(name);
 
-    /// <summary>The flag that was perhaps meant by <paramref name="name"/>, which is none.</summary>
+    /// <summary>Suggests a known flag similar to the unknown <paramref name="name"/>.</summary>
     public static string? Nearest(string name)
     {
         const string Experimental = "experimental-";
@@ -55,7 +55,7 @@ public static class FlagTable
         return text.ToString();
     }
 
-    /// <summary>The table of docs/flags.md.</summary>
+    /// <summary>Renders the tables in docs/flags.md.</summary>
     public static string ToMarkdown()
     {
         var text = new StringBuilder();
@@ -89,7 +89,7 @@ public static class FlagTable
         _ => "ignored, as in etcd",
     };
 
-    /// <summary>Levenshtein's distance, one row of his matrix at a time.</summary>
+    /// <summary>Levenshtein distance, computed one matrix row at a time.</summary>
     private static int EditDistance(string left, string right)
     {
         int[] row = [.. Enumerable.Range(0, right.Length + 1)];

@@ -1,14 +1,13 @@
 namespace Kv.Server.Configuration;
 
-/// <summary>From the text of a flag to its value, by the rules of Go's <c>flag</c> and <c>strconv</c>. A text is
-/// checked once, by <see cref="FaultIn"/>, where it can still be said where it came from; after that reading it
-/// cannot fail.</summary>
+/// <summary>Parses flag values by the rules of Go's <c>flag</c> and <c>strconv</c>. <see cref="FaultIn"/> validates
+/// each value once, while its source is still known for the error message. Later conversions cannot fail.</summary>
 internal static class FlagText
 {
     private const string ParseError = "parse error";
     private const string OutOfRange = "value out of range";
 
-    /// <summary>What is wrong with <paramref name="text"/>, or null.</summary>
+    /// <summary>Returns the error in <paramref name="text"/>, or null if it is valid.</summary>
     public static string? FaultIn(Flag flag, string text) => flag.Kind switch
     {
         FlagKind.Switch => TryParseSwitch(text, out _) ? null : ParseError,
@@ -108,7 +107,7 @@ internal static class FlagText
         if (digits.Split('_').Contains(""))
             return false;
         rest = rest.Replace("_", "", StringComparison.Ordinal);
-        const int DigitsMax = 64; // of base 2; more would not fit anyway
+        const int DigitsMax = 64; // enough for 64 bits in base 2
         if (rest.Length is 0 or > DigitsMax)
             return false;
         foreach (char digit in rest)

@@ -13,7 +13,7 @@ public static class GoDuration
         ("ns", 1m), ("us", 1e3m), ("µs", 1e3m), ("μs", 1e3m), ("ms", 1e6m), ("s", 1e9m), ("m", 60e9m), ("h", 3600e9m),
     ];
 
-    private const decimal NanosecondsMax = long.MaxValue; // what Go's type holds: 292 years
+    private const decimal NanosecondsMax = long.MaxValue; // the maximum of Go's time.Duration: 292 years
 
     private static readonly SearchValues<char> NumberLetters = SearchValues.Create("0123456789.");
 
@@ -82,7 +82,7 @@ public static class GoDuration
     {
         foreach ((string suffix, decimal unit) in Units)
         {
-            // A unit ends where the next number begins: so "m" is not taken where "ms" stands.
+            // A unit extends to the start of the next number, so "ms" is not mistaken for "m".
             bool isWhole = rest.StartsWith(suffix) &&
                 (rest.Length == suffix.Length || char.IsAsciiDigit(rest[suffix.Length]) || rest[suffix.Length] == '.');
             if (isWhole)

@@ -1,6 +1,6 @@
 namespace Kv.Server.Configuration;
 
-/// <summary>Who this member is and where it is found.</summary>
+/// <summary>This member's name and URLs.</summary>
 public sealed record MemberSettings
 {
     public required string Name { get; init; }
@@ -9,7 +9,7 @@ public sealed record MemberSettings
 
     public required IReadOnlyList<NodeUrl> ListenClientUrls { get; init; }
 
-    /// <summary>If not empty, plain HTTP is served here, and on the client URLs no longer.</summary>
+    /// <summary>If not empty, non-gRPC HTTP is served on these URLs instead of the client URLs.</summary>
     public required IReadOnlyList<NodeUrl> ListenClientHttpUrls { get; init; }
 
     public required IReadOnlyList<NodeUrl> ListenMetricsUrls { get; init; }
@@ -18,21 +18,21 @@ public sealed record MemberSettings
 
     public required IReadOnlyList<NodeUrl> AdvertiseClientUrls { get; init; }
 
-    /// <summary>The version of etcd that it says it is, to clients and to other members.</summary>
+    /// <summary>The etcd version reported to clients and peers.</summary>
     public required string AnnouncedVersion { get; init; }
 
-    /// <summary>Whether any of what clients and scrapers connect to is secured.</summary>
+    /// <summary>Whether any client or metrics listener uses TLS.</summary>
     public bool ServesClientsByTls =>
         ListenClientUrls.Concat(ListenClientHttpUrls).Concat(ListenMetricsUrls).Any(url => url.IsTls);
 }
 
-/// <summary>How a cluster comes to be: who founds it or is joined, which counts only for a member without data, and how
-/// its membership may change.</summary>
+/// <summary>Settings for creating or joining a cluster, and limits on membership changes. The initial members matter
+/// only to a member without data.</summary>
 public sealed record BootstrapSettings
 {
     public required IReadOnlyList<InitialMember> Members { get; init; }
 
-    /// <summary>False if this member joins a cluster that is there.</summary>
+    /// <summary>False if this member joins an existing cluster.</summary>
     public required bool IsNewCluster { get; init; }
 
     public required string Token { get; init; }
@@ -41,14 +41,15 @@ public sealed record BootstrapSettings
 
     public required int LearnersMax { get; init; }
 
-    /// <summary>Whether the member may start although it has keys of etcd's API v2, which are lost then.</summary>
+    /// <summary>Whether the member may start even if it has etcd v2 keys. Those keys are lost.</summary>
     public required bool DropsV2Keys { get; init; }
 
-    /// <summary>Whether a member with data becomes a cluster of its own, as the others are lost.</summary>
+    /// <summary>Whether a member with data forms a new one-member cluster, to recover from the loss of its peers.
+    /// </summary>
     public required bool IsForcedAlone { get; init; }
 }
 
-/// <summary>A member of the cluster to be.</summary>
+/// <summary>A member listed in <c>--initial-cluster</c>.</summary>
 public sealed record InitialMember(string Name, IReadOnlyList<NodeUrl> PeerUrls);
 
 public sealed record TimingSettings
@@ -62,10 +63,10 @@ public sealed record TimingSettings
 
     public required bool HasPreVote { get; init; }
 
-    /// <summary>A connection to a peer on which nothing has come for so long is given up.</summary>
+    /// <summary>A peer connection is closed if it receives nothing for this long.</summary>
     public required TimeSpan PeerRead { get; init; }
 
-    /// <summary>A connection to a peer that has taken nothing for so long is given up.</summary>
+    /// <summary>A peer connection is closed if a write makes no progress for this long.</summary>
     public required TimeSpan PeerWrite { get; init; }
 
     public required TimeSpan WatchProgress { get; init; }
@@ -74,17 +75,17 @@ public sealed record TimingSettings
 
     public required TimeSpan SlowRequest { get; init; }
 
-    /// <summary>How often the leader looks whether a downgrade is finished; null if never.</summary>
+    /// <summary>How often the leader checks whether a downgrade has finished; null disables the check.</summary>
     public required TimeSpan? DowngradeCheck { get; init; }
 
-    /// <summary>How many heartbeats an election waits.</summary>
+    /// <summary>The election timeout, in heartbeat intervals.</summary>
     public int ElectionTicks => (int)(Election / Heartbeat);
 
-    /// <summary>How long a proposal is waited for: time for the disks, and for two elections meanwhile.</summary>
+    /// <summary>The timeout of a proposal. It allows for disk latency plus two elections.</summary>
     public TimeSpan RequestTimeout => TimeSpan.FromSeconds(5) + (2 * Election);
 }
 
-/// <summary>What one client may ask for.</summary>
+/// <summary>Limits on client requests.</summary>
 public sealed record RequestLimits
 {
     private const int RequestOverheadBytes = 512 * 1024;
@@ -93,22 +94,22 @@ public sealed record RequestLimits
 
     public required int RequestBytesMax { get; init; }
 
-    /// <summary>The largest message: a request of the largest size with what gRPC may put around it, 512 KiB as in
-    /// etcd. Watchers that asked for fragments get them from this size on.</summary>
+    /// <summary>The maximum gRPC message size: the request limit plus 512 KiB of overhead, as in etcd. Watch responses
+    /// are split at this size if the watcher asked for fragments.</summary>
     public int MessageBytesMax => (int)Math.Min((long)RequestBytesMax + RequestOverheadBytes, int.MaxValue);
 
     public required int ConcurrentStreamsMax { get; init; }
 
-    /// <summary>Calls at once, of all clients; null leaves it to how much memory there is.</summary>
+    /// <summary>The limit on concurrent calls from all clients. Null derives it from the available memory.</summary>
     public int? RequestsInFlightMax { get; init; }
 
-    /// <summary>Bytes that calls hold, of all clients; null leaves it to how much memory there is.</summary>
+    /// <summary>The limit on bytes held by all calls. Null derives it from the available memory.</summary>
     public long? BytesInFlightMax { get; init; }
 
-    /// <summary>Bytes that the calls of one connection hold; null is half of all.</summary>
+    /// <summary>The limit on bytes held by one connection's calls. Null means half of the global limit.</summary>
     public long? ConnectionBytesInFlightMax { get; init; }
 
-    /// <summary>After how much idleness a client is pinged; null never.</summary>
+    /// <summary>The idle time after which a client is pinged. Null disables pings.</summary>
     public required TimeSpan? KeepAliveInterval { get; init; }
 
     public required TimeSpan KeepAliveTimeout { get; init; }

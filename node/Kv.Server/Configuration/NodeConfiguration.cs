@@ -2,8 +2,8 @@ using Kv.Telemetry;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>All that an operator may say about one node, checked as a whole before anything is started. It does not
-/// change while the node runs; tests make others from it with <c>with</c>.</summary>
+/// <summary>A node's complete configuration, validated before anything starts. It is immutable; tests derive variants
+/// using <c>with</c>.</summary>
 public sealed record NodeConfiguration
 {
     public required MemberSettings Member { get; init; }
@@ -30,9 +30,9 @@ public sealed record NodeConfiguration
 
     public required FeatureGates Features { get; init; }
 
-    /// <summary>Whether every call is timed, which costs a little on each.</summary>
+    /// <summary>Whether every call is timed, which adds a small cost per call.</summary>
     public required bool HasExtensiveMetrics { get; init; }
 
-    /// <summary>Where traces and metrics are sent to, if anywhere.</summary>
+    /// <summary>Export settings for traces and metrics.</summary>
     public TelemetrySettings Telemetry { get; init; } = TelemetrySettings.Off;
 }

@@ -4,16 +4,15 @@ using System.Net;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>An address to listen on or to be found at: <c>http://HOST:PORT</c> or <c>https://HOST:PORT</c>, or
-/// <c>unix://NAME</c>, a socket in the file system. There is never a path, so two that are written alike are
-/// equal.</summary>
+/// <summary>A listen or advertise URL: <c>http://HOST:PORT</c>, <c>https://HOST:PORT</c>, or <c>unix://NAME</c> for a
+/// Unix socket. It never has a path, so URLs with the same text are equal.</summary>
 public sealed record NodeUrl(string Scheme, string Host, int Port)
 {
     public bool IsUnix => Scheme is "unix" or "unixs";
 
     public bool IsTls => Scheme is "https" or "unixs";
 
-    /// <summary>Whether a socket can be bound to it without asking a name server.</summary>
+    /// <summary>Whether a socket can bind to this URL without a DNS lookup.</summary>
     public bool CanBeBound => IsUnix || Host == "localhost" || IPAddress.TryParse(Host, out _);
 
     public override string ToString() => IsUnix ? $"{Scheme}{Separator}{Host}" : $"{Scheme}://{Authority}";
@@ -28,7 +27,7 @@ public sealed record NodeUrl(string Scheme, string Host, int Port)
     public static IReadOnlyList<NodeUrl> Sort(IEnumerable<NodeUrl> urls) =>
         [.. urls.Distinct().OrderBy(url => url.ToString(), StringComparer.Ordinal)];
 
-    /// <summary>Reads one URL; <paramref name="fault"/> says what is wrong in etcd's words.</summary>
+    /// <summary>Parses one URL. On failure, <paramref name="fault"/> holds etcd's error text.</summary>
     public static bool TryParse(
         string text, [NotNullWhen(true)] out NodeUrl? url, [NotNullWhen(false)] out string? fault)
     {

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>Where a setting was given; also says how a fault in it is put.</summary>
+/// <summary>The source of a setting, which determines the wording of its error messages.</summary>
 internal enum SettingOrigin
 {
     CommandLine,
@@ -10,7 +10,7 @@ internal enum SettingOrigin
     File,
 }
 
-/// <summary>Something to tell the log once there is one.</summary>
+/// <summary>A message to log once logging has been set up.</summary>
 public sealed record ConfigurationNotice(
     LogLevel Level, string Message, IReadOnlyList<KeyValuePair<string, object?>> Fields)
 {
@@ -20,8 +20,8 @@ public sealed record ConfigurationNotice(
     }
 }
 
-/// <summary>What was given for each flag, and all that is wrong with it. Faults are gathered, never thrown: who
-/// starts the server shall learn of all of them at once.</summary>
+/// <summary>The value given for each flag, and all errors found. Errors are collected instead of thrown, so the user
+/// sees all of them at once.</summary>
 internal sealed class Settings
 {
     private readonly Dictionary<string, string> _given = new(StringComparer.Ordinal);
@@ -41,11 +41,12 @@ internal sealed class Settings
 
     public bool IsGiven(string name) => _given.ContainsKey(name);
 
-    /// <summary>The same, if also by the name that the flag had before.</summary>
+    /// <summary>Whether the flag was set under its current or its former name.</summary>
     public bool IsGivenByAnyName(string name) =>
         IsGiven(name) || (FlagTable.FormerOf(name) is { } former && IsGiven(former.Name));
 
-    /// <summary>Whether a rule about all of these can be judged: a text that makes no sense breaks no rule.</summary>
+    /// <summary>Whether all of these flags parsed successfully. Rules that involve an unparsable flag are skipped.
+    /// </summary>
     public bool AreSound(params ReadOnlySpan<string> names)
     {
         foreach (string name in names)
@@ -57,8 +58,8 @@ internal sealed class Settings
         return true;
     }
 
-    /// <summary>Takes a text that was given, the last for a flag counts; or takes note of what is wrong with
-    /// it.</summary>
+    /// <summary>Stores a flag's value, or records an error if it is invalid. If a flag is repeated, the last value
+    /// wins.</summary>
     public void Give(Flag flag, string text, SettingOrigin origin, string? place = null)
     {
         if (FlagText.FaultIn(flag, text) is not { } fault)
@@ -88,7 +89,7 @@ internal sealed class Settings
         });
     }
 
-    /// <summary>Forgets what was given so far: a configuration file stands alone.</summary>
+    /// <summary>Discards all values, because a configuration file replaces flags and environment variables.</summary>
     public void BeginFile()
     {
         _given.Clear();
@@ -132,7 +133,7 @@ internal sealed class Settings
 
     public long Integer(string name) => FlagText.ToInteger(Text(name));
 
-    /// <summary>A number that is used as a count: whatever exceeds what an int holds is no limit at all.</summary>
+    /// <summary>Reads a count, clamped to int.MaxValue, which in practice means unlimited.</summary>
     public int Count(string name) => (int)Math.Min(Integer(name), int.MaxValue);
 
     public TimeSpan Duration(string name) => FlagText.ToDuration(Text(name));

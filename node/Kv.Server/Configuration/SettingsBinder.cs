@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>Puts settings whose texts are known to be good into the records that the node reads.</summary>
+/// <summary>Maps validated settings to the node's configuration records.</summary>
 internal static class SettingsBinder
 {
     private const long DefaultQuotaBytes = 2L * 1024 * 1024 * 1024;
@@ -18,7 +18,7 @@ internal static class SettingsBinder
     // The revision is sampled ten times per retention, and a timer needs at least a millisecond.
     private static readonly TimeSpan RetentionMin = TimeSpan.FromMilliseconds(10);
 
-    // Peers say something three times in so long, and not more often; etcd too takes no less.
+    // An idle peer sends only three link heartbeats in this time. etcd has the same minimum.
     private static readonly TimeSpan PeerTimeoutMin = TimeSpan.FromSeconds(5);
 
     public static NodeConfiguration Bind(Settings settings)

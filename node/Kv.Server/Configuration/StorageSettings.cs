@@ -2,15 +2,16 @@ using Kv.Replication;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>Where data lies and how it is kept.</summary>
+/// <summary>Storage locations, retention and limits.</summary>
 public sealed record StorageSettings
 {
     public required string DataDirectory { get; init; }
 
-    /// <summary>The directory of the log if it has its own, else null.</summary>
+    /// <summary>The dedicated WAL directory, or null if there is none.</summary>
     public required string? DedicatedWalDirectory { get; init; }
 
-    /// <summary>The path of a file elsewhere that remembers that there was data; null for none.</summary>
+    /// <summary>The path of a marker file outside the data directory, which records that the member has had data. Null
+    /// if unused.</summary>
     public string? DataMarker { get; init; }
 
     public required long SnapshotEntries { get; init; }
@@ -23,20 +24,20 @@ public sealed record StorageSettings
     /// <summary>How many log files are kept; null keeps all.</summary>
     public required int? LogFilesMax { get; init; }
 
-    /// <summary>The size at which writes are refused; null never.</summary>
+    /// <summary>The database size at which writes are rejected. Null means no quota.</summary>
     public required long? QuotaBytes { get; init; }
 
     public required TimeSpan BatchInterval { get; init; }
 
     public required int BatchOperationsMax { get; init; }
 
-    /// <summary>True only for tests: a crash then loses what was acknowledged.</summary>
+    /// <summary>Skips fsync. For tests only, because a crash can then lose acknowledged writes.</summary>
     public required bool IsSyncSkipped { get; init; }
 
     public MemberFiles Files => new(DataDirectory, DedicatedWalDirectory ?? "");
 }
 
-/// <summary>Which history is given up by itself, and how gently.</summary>
+/// <summary>The auto-compaction policy and the compaction batch size.</summary>
 public sealed record CompactionSettings
 {
     public required AutoCompaction Auto { get; init; }
@@ -44,14 +45,14 @@ public sealed record CompactionSettings
     public required int BatchRevisions { get; init; }
 }
 
-/// <summary>What of the history is kept.</summary>
+/// <summary>How much history auto-compaction keeps.</summary>
 public abstract record AutoCompaction
 {
     public sealed record Off : AutoCompaction;
 
-    /// <summary>What is older than this is given up.</summary>
+    /// <summary>Compacts revisions older than the retention period.</summary>
     public sealed record ByAge(TimeSpan Retention) : AutoCompaction;
 
-    /// <summary>All but so many revisions are given up.</summary>
+    /// <summary>Keeps only the given number of most recent revisions.</summary>
     public sealed record ByRevisions(long Retention) : AutoCompaction;
 }

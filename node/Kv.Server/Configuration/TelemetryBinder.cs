@@ -2,8 +2,8 @@ using Kv.Telemetry;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>What is exported by OTLP: what etcd's flags for traces say, and the standard variables of OpenTelemetry. A
-/// flag goes before a variable; a variable goes before what a flag is by default.</summary>
+/// <summary>Builds the OTLP export settings from etcd's tracing flags and the standard OpenTelemetry variables. An
+/// explicit flag overrides a variable, and a variable overrides a flag's default.</summary>
 internal static class TelemetryBinder
 {
     private const string Service = "kv-node";

@@ -4,11 +4,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>What can be wrong about TLS; in etcd's words where it has some. What no URL uses cannot be wrong, as
-/// there.</summary>
+/// <summary>Validates the TLS settings, with etcd's error texts where they exist. As in etcd, settings that no URL uses
+/// are not validated.</summary>
 internal static class TlsRules
 {
-    /// <summary>Adds what is wrong by the flags alone.</summary>
+    /// <summary>Adds the errors that can be found without reading any file.</summary>
     public static void Check(Settings settings, TlsSettings tls, MemberSettings member)
     {
         CheckVersions(settings, tls, member);
@@ -17,14 +17,14 @@ internal static class TlsRules
             CheckSide("", tls.Client, tls.SelfSignedYears, settings.Faults);
         if (tls.Peer.IsUsed)
         {
-            // Without a listener nobody connects, so nobody can be checked.
+            // Without a TLS listener there are no incoming certificates to verify.
             bool listens = member.ListenPeerUrls.Any(url => url.IsTls);
             TlsFiles peer = tls.Peer with { DemandsCertificates = tls.Peer.DemandsCertificates && listens };
             CheckSide("peer-", peer, tls.SelfSignedYears, settings.Faults);
         }
     }
 
-    /// <summary>Adds what is wrong with the files.</summary>
+    /// <summary>Reads the TLS files and adds any errors.</summary>
     public static void CheckFiles(
         TlsSettings tls, MemberSettings member, Func<string, byte[]> read, List<string> faults)
     {
@@ -34,7 +34,7 @@ internal static class TlsRules
             CheckFiles("peer-", "peer-crl-file", tls.Peer, read, faults);
     }
 
-    /// <summary>Adds what may not be what was meant.</summary>
+    /// <summary>Adds warnings for settings that are valid but probably unintended.</summary>
     public static void AddNotices(TlsSettings tls, MemberSettings member, List<ConfigurationNotice> notices)
     {
         if (tls.Client is { IsAutomatic: true, IsGiven: true })

@@ -3,13 +3,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
 
-/// <summary>What <c>--auth-token</c> says, and what can be wrong about it.</summary>
+/// <summary>Parses and validates <c>--auth-token</c>.</summary>
 internal static class TokenRules
 {
     private const string Name = "auth-token";
 
-    /// <summary>How tokens are signed; null if they are not, or if the flag is wrong, which is added to the
-    /// faults.</summary>
+    /// <summary>Returns the JWT settings, or null if JWT is not used. If the flag is invalid, records an error and
+    /// returns null.</summary>
     public static JwtSettings? Read(Settings settings, Func<string, byte[]> read)
     {
         string text = settings.Text(Name);

@@ -2,8 +2,8 @@ using Grpc.Core;
 
 namespace Kv.Server.Coordination;
 
-/// <summary>How Lock and Election answer: as in etcd, whatever is refused is of the code Unknown, with the text that it
-/// has elsewhere.</summary>
+/// <summary>Maps errors for the Lock and Election services. As in etcd, every error gets the status code Unknown and
+/// keeps its text.</summary>
 internal static class Answers
 {
     public static async Task<T> GiveAsync<T>(Task<T> answer)

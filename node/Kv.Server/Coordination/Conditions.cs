@@ -3,10 +3,11 @@ using Google.Protobuf;
 
 namespace Kv.Server.Coordination;
 
-/// <summary>What transactions of locks and elections depend on.</summary>
+/// <summary>Transaction comparisons used by locks and elections.</summary>
 internal static class Conditions
 {
-    /// <summary>That the key is the one that was created then; at 0: that there is none.</summary>
+    /// <summary>Holds if the key was created at the given revision. Revision 0 means that the key does not exist.
+    /// </summary>
     public static Compare WasCreatedAt(ByteString key, long revision) => new()
     {
         Key = key,

@@ -7,8 +7,8 @@ using V3electionpb;
 
 namespace Kv.Server.Coordination;
 
-/// <summary>The Election service: who is first in the <see cref="KeyLine"/> of an election leads, and the value of its
-/// key is what it has to say.</summary>
+/// <summary>The Election service. The first candidate in the election's <see cref="KeyLine"/> is the leader, and its
+/// key holds the proclaimed value.</summary>
 internal sealed class ElectionCalls(LocalCallInvoker server) : Election.ElectionBase
 {
     private const string NoLeader = "election: no leader";
@@ -28,7 +28,7 @@ internal sealed class ElectionCalls(LocalCallInvoker server) : Election.Election
     public override Task<ResignResponse> Resign(ResignRequest request, ServerCallContext context) =>
         Answers.GiveAsync(ResignAsync(request, context));
 
-    /// <summary>Tells who leads, and of every change of that: of the value, and of the leader.</summary>
+    /// <summary>Streams the current leader, then every change of the leader or its value.</summary>
     public override async Task Observe(
         LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
@@ -94,7 +94,8 @@ internal sealed class ElectionCalls(LocalCallInvoker server) : Election.Election
             throw;
         }
 
-        // Only who gives up leaves the line: after any other failure the same lease may come back to its place.
+        // The key is deleted only on cancellation. After any other failure, a retry with the same lease keeps its place
+        // in the queue.
         try
         {
             await line.UntilFirstAsync(own.Rev, context.CancellationToken);
@@ -142,7 +143,7 @@ internal sealed class ElectionCalls(LocalCallInvoker server) : Election.Election
         return said.Succeeded ? said.Header : throw Answers.Refuse(NotLeader);
     }
 
-    // Who does not lead any more has nothing to give up, and no error either.
+    // If the caller is no longer the leader, resigning does nothing and still succeeds.
     private static async Task<ResponseHeader> ResignAsync(StoreCalls store, LeaderKey leader)
     {
         var delete = new DeleteRangeRequest { Key = leader.Key };

@@ -7,11 +7,11 @@ using Mvccpb;
 
 namespace Kv.Server.Coordination;
 
-/// <summary>What happens to a key, or to keys of a range, from a revision on: one event after another.</summary>
+/// <summary>Watches a key or range from a given revision and returns the events one at a time.</summary>
 internal sealed class KeyEvents : IDisposable
 {
     private readonly AsyncDuplexStreamingCall<WatchRequest, WatchResponse> _call;
-    private readonly Queue<WatchedKey> _come = new(); // of one response; no more is asked for before it is empty
+    private readonly Queue<WatchedKey> _come = new(); // one response's events; drained before the next read
     private readonly CancellationToken _cancelled;
     private readonly WatchRequest _wish;
     private bool _hasAsked;
@@ -27,7 +27,7 @@ internal sealed class KeyEvents : IDisposable
         };
     }
 
-    /// <exception cref="RpcException">The watch has ended: it is not allowed, or what it was to tell has been
+    /// <exception cref="RpcException">The watch was cancelled because permission was denied or the revision was
     /// compacted.</exception>
     public async Task<WatchedKey> NextAsync()
     {
@@ -61,5 +61,5 @@ internal sealed class KeyEvents : IDisposable
     }
 }
 
-/// <summary>A change of a key, with a header of the revision that made it.</summary>
+/// <summary>A change to a key. The header carries the revision of the change.</summary>
 internal sealed record WatchedKey(ResponseHeader Header, KeyValue Kv, bool IsDeleted);

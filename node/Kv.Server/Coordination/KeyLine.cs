@@ -3,33 +3,32 @@ using Google.Protobuf;
 
 namespace Kv.Server.Coordination;
 
-/// <summary>Keys below a prefix as a line of those who wait: the oldest is first, and the order never changes, since a
-/// key's age is the revision that created it. Each that waits looks at the one key before its own, so that the end
-/// of one wakes one and not all.
+/// <summary>A queue of waiters, stored as keys under a prefix and ordered by create revision, so the order never
+/// changes. Each waiter watches only the key before its own, so deleting a key wakes only one waiter.
 /// <code>
 ///   lock/31  created at 7    first
 ///   lock/2a  created at 9    watches lock/31
-///   lock/4c  created at 12   watches lock/2a; should that go first, then lock/31
+///   lock/4c  created at 12   watches lock/2a, then lock/31 if lock/2a is deleted first
 /// </code>
-/// It is the line of etcd's client library: programs that use that, and those that call the services here, stand in
-/// one.</summary>
-/// <param name="store">The API, in the name of whoever waits.</param>
+/// etcd's client library uses the same keys, so its users share the queue with callers of these
+/// services.</summary>
+/// <param name="store">Calls the API with the waiter's credentials.</param>
 internal sealed class KeyLine(StoreCalls store, ByteString name)
 {
     private const byte Separator = (byte)'/';
 
     private readonly ByteString _prefix = ByteString.CopyFrom([.. name.Span, Separator]);
 
-    /// <summary>The key that a lease has in this line.</summary>
+    /// <summary>The key that represents a lease in this queue.</summary>
     public ByteString KeyOf(long lease) => ByteString.CopyFrom([.. _prefix.Span, .. HexOf(lease)]);
 
-    /// <summary>The oldest key, alone in the answer; the answer is empty if the line is.</summary>
+    /// <summary>Reads the oldest key. The response is empty if the queue is empty.</summary>
     public Task<RangeResponse> FirstAsync(CancellationToken cancelled) => store.RangeAsync(First(), cancelled);
 
-    /// <summary>Asks for the oldest key.</summary>
+    /// <summary>Builds the request for the oldest key.</summary>
     public RangeRequest First() => Oldest(RangeRequest.Types.SortOrder.Ascend, createdMax: 0);
 
-    /// <summary>Returns when every key is gone that was created before that revision.</summary>
+    /// <summary>Waits until every key created before the given revision has been deleted.</summary>
     public async Task UntilFirstAsync(long revision, CancellationToken cancelled)
     {
         while (true)
@@ -42,7 +41,7 @@ internal sealed class KeyLine(StoreCalls store, ByteString name)
         }
     }
 
-    /// <summary>The first key that is put into the line after that revision, with the header it came with.</summary>
+    /// <summary>Waits for the first put under the prefix after the given revision.</summary>
     public async Task<WatchedKey> NextPutAsync(long revision, CancellationToken cancelled)
     {
         using var events = new KeyEvents(store, _prefix, EndOf(_prefix), revision + 1, cancelled);
@@ -58,7 +57,7 @@ internal sealed class KeyLine(StoreCalls store, ByteString name)
         ? $"-{unchecked((ulong)-lease):x}"
         : $"{lease:x}");
 
-    // Of keys that all begin alike. The prefix ends in a slash, so there is always a next one.
+    // The range end for a prefix. The prefix ends in a slash, so incrementing the last byte cannot overflow.
     private static ByteString EndOf(ByteString prefix) =>
         ByteString.CopyFrom([.. prefix.Span[..^1], Separator + 1]);
 

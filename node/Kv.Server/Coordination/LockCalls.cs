@@ -6,8 +6,8 @@ using V3lockpb;
 
 namespace Kv.Server.Coordination;
 
-/// <summary>The Lock service: a lock belongs to whose key is first in the <see cref="KeyLine"/> of its name. Who gives
-/// up waiting leaves the line.</summary>
+/// <summary>The Lock service. The caller whose key is first in the lock's <see cref="KeyLine"/> holds the lock. A
+/// caller that stops waiting is removed from the queue.</summary>
 internal sealed class LockCalls(LocalCallInvoker server) : V3lockpb.Lock.LockBase
 {
     public override Task<LockResponse> Lock(LockRequest request, ServerCallContext context) =>
@@ -45,7 +45,7 @@ internal sealed class LockCalls(LocalCallInvoker server) : V3lockpb.Lock.LockBas
         {
             await line.UntilFirstAsync(revision, context.CancellationToken);
 
-            // The lease may have ended meanwhile, and the key with it.
+            // The lease may have expired during the wait, which deletes the key.
             RangeResponse own = await store.RangeAsync(new RangeRequest { Key = key }, context.CancellationToken);
             isHeld = true;
             return own.Kvs.Count > 0

@@ -7,8 +7,8 @@ using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Server.Coordination;
 
-/// <summary>The API as somebody who calls us would use it: with his token and his certificate, past the same
-/// gates.</summary>
+/// <summary>Calls this node's API on behalf of a client, using the client's token and certificate, so the usual checks
+/// apply.</summary>
 internal sealed class StoreCalls
 {
     private readonly KV.KVClient _kv;
@@ -31,14 +31,15 @@ internal sealed class StoreCalls
     public async Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancelled) =>
         await _kv.RangeAsync(request, _caller, cancellationToken: cancelled);
 
-    /// <summary>Is not given up: what may have been logged must be known to have been.</summary>
+    /// <summary>Cannot be cancelled: once the transaction may have been proposed, the caller needs to know its result.
+    /// </summary>
     public async Task<TxnResponse> TxnAsync(TxnRequest request) => await _kv.TxnAsync(request, _caller);
 
     public async Task<DeleteRangeResponse> DeleteAsync(ByteString key) =>
         await _kv.DeleteRangeAsync(new DeleteRangeRequest { Key = key }, _caller);
 
-    /// <summary>The lease itself or, if it is none, a new one for as long as a session of etcd's clients lasts that
-    /// does not say.</summary>
+    /// <summary>Returns the given lease. If it is 0, grants a new lease with the default session TTL of etcd's client.
+    /// </summary>
     public async Task<long> LeaseOrNewAsync(long lease)
     {
         const long SessionSeconds = 60;

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>What is logged of comparing members; texts and fields are etcd's.</summary>
+/// <summary>Log messages of the corruption checks. Texts and fields match etcd's.</summary>
 internal static partial class CorruptionLog
 {
     [LoggerMessage(LogLevel.Information, "starting initial corruption check")]

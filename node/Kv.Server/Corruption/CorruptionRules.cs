@@ -3,17 +3,19 @@ using Kv.Store;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>What can be said of members from the hashes of their keys; etcd's rules. Hashes at one revision can be
-/// compared only if they were computed from the same compaction on.</summary>
+/// <summary>etcd's rules for detecting corrupt members from their key hashes. Two hashes at the same revision are
+/// comparable only if they have the same compact revision.</summary>
 internal static class CorruptionRules
 {
-    /// <summary>Whether two members differ for certain.</summary>
+    /// <summary>Whether the two hashes are comparable and different.</summary>
     public static bool Differ(KeyValueHash own, PeerHash peer) =>
         own.CompactRevision == peer.CompactRevision && own.Hash != peer.Hash;
 
-    /// <summary>What the leader finds when it compares at its current revision, which goes on meanwhile.</summary>
-    /// <param name="before">Its own hash, at the revision that the others were asked for.</param>
-    /// <param name="after">The same after a linearizable read: nobody can be further than this.</param>
+    /// <summary>Evaluates the leader's periodic check at its current revision. Writes continue during the check.
+    /// </summary>
+    /// <param name="before">The leader's hash at the revision requested from the peers.</param>
+    /// <param name="after">The leader's hash after a later linearizable read. No healthy peer's reply can be ahead of
+    /// it.</param>
     public static IEnumerable<PeriodicFinding> OfCurrent(
         ulong self, KeyValueHash before, KeyValueHash after, IEnumerable<HashReply> replies)
     {
@@ -34,8 +36,8 @@ internal static class CorruptionRules
         }
     }
 
-    /// <summary>What the leader finds about the hash of a compaction, which all members compute in passing. Who differs
-    /// from the majority is wrong; without a majority nobody knows who is.</summary>
+    /// <summary>Compares the hashes that the members computed during a compaction. A member that differs from the
+    /// majority is corrupt. Without a majority, the corrupt member cannot be identified.</summary>
     public static CompactionVerdict OfCompaction(ulong self, KeyValueHash own, IReadOnlyList<HashReply> replies)
     {
         HashReply[] comparable =
@@ -61,7 +63,7 @@ internal static class CorruptionRules
     }
 }
 
-/// <summary>What can be wrong with a member at the leader's current revision.</summary>
+/// <summary>The kinds of mismatch that the periodic check can find.</summary>
 internal enum PeriodicFault
 {
     OwnHash,
@@ -70,28 +72,28 @@ internal enum PeriodicFault
     Hash,
 }
 
-/// <summary>Which member it is that has a fault, and what it answered.</summary>
+/// <summary>A member that failed the periodic check, with the hash it returned.</summary>
 internal readonly record struct PeriodicFinding(ulong Member, PeriodicFault Fault, PeerHash Peer);
 
 /// <summary>Members whose keys have the same hash.</summary>
 internal sealed record HashGroup(uint Hash, IReadOnlyList<ulong> Members);
 
-/// <summary>What came of comparing the hashes of a compaction.</summary>
-/// <param name="PeersChecked">How many others could be compared.</param>
-/// <param name="IsComplete">Whether all could.</param>
+/// <summary>The result of comparing the hashes of one compaction.</summary>
+/// <param name="PeersChecked">The number of peers with a comparable hash.</param>
+/// <param name="IsComplete">Whether every peer had a comparable hash.</param>
 /// <param name="HasMajority">Whether more than half of all members have the same hash.</param>
-/// <param name="Differing">Those that are not of the majority; empty if all hashes are the same.</param>
+/// <param name="Differing">The groups outside the majority; empty if all hashes match.</param>
 internal sealed record CompactionVerdict(
     int PeersChecked, bool IsComplete, bool HasMajority, IReadOnlyList<HashGroup> Differing)
 {
-    // Etcd's word for "some member, nobody knows which".
+    // etcd uses member ID 0 when the corrupt member cannot be identified.
     private const ulong Nobody = 0;
 
-    /// <summary>Of whom the CORRUPT alarm is to be raised.</summary>
+    /// <summary>The members for which to raise the CORRUPT alarm.</summary>
     public IEnumerable<ulong> Alarmed => Differing.Count == 0 ? []
         : HasMajority ? Differing.SelectMany(group => group.Members)
         : [Nobody];
 
-    /// <summary>Whether there is nothing more to find by comparing at an older compaction.</summary>
+    /// <summary>Whether the result is conclusive, so older compactions need not be checked.</summary>
     public bool IsFinal => IsComplete || Differing.Count > 0;
 }

@@ -1,6 +1,6 @@
 namespace Kv.Server.Corruption;
 
-/// <summary>What members answer who have no hash at the revision asked for, ours and etcd's.</summary>
+/// <summary>The errors that kv-node and etcd return when they have no hash for the requested revision.</summary>
 internal static class CorruptionTexts
 {
     public const string Future = "mvcc: required revision is a future revision";

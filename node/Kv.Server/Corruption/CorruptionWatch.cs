@@ -9,9 +9,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>On the leader, compares the members' keys from time to time and raises the CORRUPT alarm of those that are
-/// wrong. Comparing at compactions costs next to nothing, since the hashes are there; comparing at the current revision
-/// makes every member read all its keys.</summary>
+/// <summary>On the leader, periodically compares the members' hashes and raises the CORRUPT alarm for members that
+/// differ. Comparing compaction hashes is nearly free, because they are already computed. Comparing at the current
+/// revision makes every member scan all its keys.</summary>
 internal sealed class CorruptionWatch(
     ulong self,
     StoreParts store,
@@ -69,7 +69,7 @@ internal sealed class CorruptionWatch(
         }
     }
 
-    // Whether no older compaction need be looked at.
+    // Returns true if older compactions need not be checked.
     private async Task<bool> CheckCompactionAsync(KeyValueHash own, CancellationToken stop)
     {
         string leader = MemberIds.ToText(self);
@@ -156,7 +156,7 @@ internal sealed class CorruptionWatch(
         }
         catch (RpcException refused)
         {
-            // Leads no more, or lost the others: whoever leads compares again.
+            // This member lost leadership or quorum. The next leader repeats the check.
             CorruptionLog.FailedAlarm(log, MemberIds.ToText(member), refused.Status.Detail);
         }
     }
@@ -176,11 +176,11 @@ internal sealed class CorruptionWatch(
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 
-    /// <summary>What the checks use of the node they run in.</summary>
+    /// <summary>The node components that the checks depend on.</summary>
     internal sealed record NodeParts(
         StoreUpkeep Upkeep, LinearizableReads Reads, LoggedRequests Log, ReplicaView View);
 }

@@ -2,6 +2,6 @@ using Kv.Server.Peers;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>What another member answered when it was asked for the hash of its keys.</summary>
-/// <param name="Hash">Null if it did not tell; <paramref name="Error"/> then says why.</param>
+/// <summary>A peer's reply to a hash request.</summary>
+/// <param name="Hash">Null if the request failed; <paramref name="Error"/> then holds the reason.</param>
 internal sealed record HashReply(ulong Member, IReadOnlyList<string> Urls, PeerHash? Hash, string Error = "");

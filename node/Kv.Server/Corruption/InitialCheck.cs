@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Compares what the page file holds with the other members before this one answers anybody: one that differs
-/// must not vote, serve or lead. Members that are not up, or have compacted further, prove nothing.</summary>
+/// <summary>Compares this member's hash with its peers' before it starts serving. A member that differs must not vote,
+/// serve or lead. Peers that are down or have compacted further are skipped.</summary>
 internal static class InitialCheck
 {
     /// <exception cref="CorruptDataException">Another member has different keys.</exception>

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Asks all other members, at the same time, for the hash of their keys at a revision.</summary>
-/// <param name="patience">How long to wait for an answer at one of a member's URLs.</param>
+/// <summary>Requests the key hash at a revision from all peers in parallel.</summary>
+/// <param name="patience">The timeout for each of a member's URLs.</param>
 internal sealed class PeerHashes(
     ulong self, ulong clusterId, MemberBook members, PeerClient peers, TimeSpan patience, ILogger log)
 {
@@ -13,7 +13,7 @@ internal sealed class PeerHashes(
 
     public bool HasPeers => members.Members.Any(member => member.Id != self);
 
-    /// <summary>One reply for each member that can be asked at all.</summary>
+    /// <summary>Returns one reply for each peer that has a peer URL.</summary>
     public async Task<IReadOnlyList<HashReply>> AskAsync(long revision, CancellationToken stop) => await Task.WhenAll(
         members.Members
             .Where(member => member.Id != self && member.PeerUrls.Count > 0)

@@ -2,8 +2,8 @@ using System.Buffers.Text;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>Base64 as Go's reader of protobuf's JSON takes it: the alphabet of URLs or the other one, but not both in
-/// one text; padded, or without any padding; line ends anywhere.</summary>
+/// <summary>Decodes base64 like Go's protojson. It accepts the standard or the URL-safe alphabet (not mixed), full
+/// padding or none, and line breaks anywhere.</summary>
 internal static class AnyBase64
 {
     public static bool TryDecode(ReadOnlySpan<byte> text, out byte[] bytes)
@@ -20,7 +20,7 @@ internal static class AnyBase64
             if (letter is (byte)'\r' or (byte)'\n')
                 continue;
             if (letter is (byte)' ' or (byte)'\t')
-                return false; // which .NET would pass over
+                return false; // .NET's decoder would skip these
             standard[length++] = letter switch
             {
                 (byte)'-' => (byte)'+',
@@ -35,7 +35,7 @@ internal static class AnyBase64
         while (!isPadded && length % 4 != 0)
             standard[length++] = (byte)'=';
 
-        // Bits of the last letter that belong to no byte do not matter to Go; .NET wants them to be zero.
+        // Go ignores the unused bits of the last character, but .NET requires them to be zero.
         ClearSpareBits(standard.AsSpan(0, length));
         byte[] decoded = new byte[Base64.GetMaxDecodedFromUtf8Length(length)];
         if (Base64.DecodeFromUtf8(standard.AsSpan(0, length), decoded, out int consumed, out int written)

@@ -6,7 +6,8 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>What of a request's headers its call is to know: who calls, and what is written as metadata.</summary>
+/// <summary>Converts a gateway request's HTTP headers, such as Authorization and Grpc-Metadata-*, to gRPC metadata.
+/// </summary>
 internal static class GatewayMetadata
 {
     private const string Prefix = "Grpc-Metadata-";
@@ -15,12 +16,12 @@ internal static class GatewayMetadata
 
     private static readonly SearchValues<char> Letters = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789.-_");
 
-    // These are of the protocols, and not for callers to set.
+    // Protocol headers that callers may not set.
     private static readonly string[] Reserved = ["content-type", "content-length", "te", "host", "date"];
 
     public static Metadata Of(IHeaderDictionary headers)
     {
-        // As etcd's gateway says of itself: nobody's certificate speaks for whom it calls for.
+        // Mark the call as etcd's gateway does, so that it is not authenticated by a TLS certificate.
         var metadata = new Metadata { { Gate.GatewayHeader, "1" } };
         foreach ((string name, StringValues values) in headers)
         {

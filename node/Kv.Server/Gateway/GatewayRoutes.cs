@@ -7,12 +7,12 @@ using V3lockpb;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>Which method a path stands for. Every path is called by POST.</summary>
+/// <summary>Maps gateway paths to gRPC methods. All paths use POST.</summary>
 internal static class GatewayRoutes
 {
     private const string Prefix = "/v3/";
 
-    /// <summary>Of clients from before 3.4; etcd still takes it for the other.</summary>
+    /// <summary>The prefix used by clients older than 3.4. etcd still accepts it as an alias.</summary>
     private const string OldPrefix = "/v3beta/";
 
     private static readonly Marshaller<byte[]> Bytes = Marshallers.Create(static bytes => bytes, static bytes => bytes);
@@ -75,14 +75,13 @@ internal static class GatewayRoutes
     private static readonly FrozenDictionary<string, GatewayRoute> Routes =
         Table.ToFrozenDictionary(row => Prefix + row.Path, row => RouteTo(row.Method), StringComparer.Ordinal);
 
-    /// <summary>All paths there are.</summary>
     public static IReadOnlyCollection<string> Paths => Routes.Keys;
 
-    /// <summary>Whether a path is of the gateway, be there a method behind it or not.</summary>
+    /// <summary>Whether a path has a gateway prefix, even if it maps to no method.</summary>
     public static bool Owns(string path) =>
         path.StartsWith(Prefix, StringComparison.Ordinal) || path.StartsWith(OldPrefix, StringComparison.Ordinal);
 
-    /// <summary>Null if nothing answers there.</summary>
+    /// <summary>Returns null if the path is unknown.</summary>
     public static GatewayRoute? Find(string path) => Routes.GetValueOrDefault(
         path.StartsWith(OldPrefix, StringComparison.Ordinal) ? Prefix + path[OldPrefix.Length..] : path);
 
@@ -108,6 +107,6 @@ internal static class GatewayRoutes
     }
 }
 
-/// <summary>What is behind a path, and what it takes and gives.</summary>
+/// <summary>A gRPC method with its request and response types.</summary>
 internal sealed record GatewayRoute(
     MessageDescriptor Request, MessageDescriptor Response, Method<byte[], byte[]> Method);

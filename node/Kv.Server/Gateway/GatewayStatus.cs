@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>With which HTTP status the gateway answers what a call ended with.</summary>
+/// <summary>Maps gRPC status codes to the gateway's HTTP status codes.</summary>
 internal static class GatewayStatus
 {
     public static int ToHttp(StatusCode code) => code switch

@@ -7,8 +7,8 @@ using Kv.Store;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>Makes JSON of the bytes of a protobuf message: names as in the .proto file, what is zero or empty left out,
-/// numbers of 64 bits as strings, bytes in base64, enums by name.</summary>
+/// <summary>Converts a serialized protobuf message to JSON. Fields use their .proto names, and default values are
+/// omitted. 64-bit numbers become strings, bytes become base64, and enums are written by name.</summary>
 internal static class JsonAnswer
 {
     public static JsonWriterOptions Options { get; } = new()
@@ -17,7 +17,8 @@ internal static class JsonAnswer
         SkipValidation = true,
     };
 
-    /// <summary>One message; in an answer of many, each stands under a name of its own.</summary>
+    /// <summary>Writes one message. In a streaming response, each message is wrapped in an object with a single
+    /// property.</summary>
     public static void Write(
         IBufferWriter<byte> json, ReadOnlySpan<byte> message, MessageDescriptor type, string? wrapper = null)
     {
@@ -33,7 +34,7 @@ internal static class JsonAnswer
             writer.WriteEndObject();
     }
 
-    /// <summary>An error, as the answer or in the place of the next of many.</summary>
+    /// <summary>Formats an error, either as a whole response or as the last item of a streaming response.</summary>
     public static byte[] OfError(int code, string message, bool isOfMany)
     {
         var json = new ArrayBufferWriter<byte>();
@@ -52,8 +53,8 @@ internal static class JsonAnswer
         return json.WrittenSpan.ToArray();
     }
 
-    // The bytes are gone over once for each field of the type, as JSON wants what belongs together in one place, and
-    // protobuf does not. What is passed over costs next to nothing.
+    // Scans the message once per field, because JSON needs a repeated field's values together and protobuf may
+    // interleave them. Skipping a field is cheap.
     private static void WriteMessage(Utf8JsonWriter writer, ReadOnlySpan<byte> message, MessageDescriptor type)
     {
         writer.WriteStartObject();
@@ -91,7 +92,7 @@ internal static class JsonAnswer
         isBegun = true;
     }
 
-    /// <summary>The value of the field that the reader is at; of a list, one of them.</summary>
+    /// <summary>Writes the reader's current value. For a repeated field, that is one element.</summary>
     public static void WriteValue(Utf8JsonWriter writer, ref ProtoReader reader, FieldDescriptor field)
     {
         switch (field.FieldType)

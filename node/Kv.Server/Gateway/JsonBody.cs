@@ -5,18 +5,18 @@ using Kv.Grpc;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>The requests in the body of an HTTP request: JSON values, one after another, of which most calls have
-/// one. A value is kept until all of it has come, and what is kept is counted with what calls hold.</summary>
-/// <param name="http">Whose memory it is.</param>
-/// <param name="bytesMax">How long one of them may be.</param>
+/// <summary>Reads requests from an HTTP body that holds a sequence of JSON values, usually just one. Each value is
+/// buffered until it is complete, and the buffer counts against the memory budget for calls.</summary>
+/// <param name="http">The call that is charged for the memory.</param>
+/// <param name="bytesMax">The maximum length of one value.</param>
 internal sealed class JsonBody(
     PlainHttpCall http, PipeReader body, MessageDescriptor type, int bytesMax, CancellationToken cancelled)
 {
     private long _held;
 
-    /// <summary>The next request; null after the last.</summary>
-    /// <exception cref="JsonRefusedException">There is something, and it is no request.</exception>
-    /// <exception cref="BodyTooLargeException">It is longer than may be, or than there is room for.</exception>
+    /// <summary>Reads the next request, or returns null at the end of the body.</summary>
+    /// <exception cref="JsonRefusedException">The next value is not a valid request.</exception>
+    /// <exception cref="BodyTooLargeException">The value exceeds the size limit or the memory budget.</exception>
     public async ValueTask<byte[]?> ReadAsync()
     {
         var scanner = new JsonScanner();
@@ -27,7 +27,7 @@ internal sealed class JsonBody(
             scanned = Scan(scanner, read.Buffer, scanned);
             if (read.IsCompleted && !scanner.IsDone)
                 scanner.End();
-            bool hasRoom = TryHold(scanner.IsDone ? 2 * scanned : scanned); // in the end there is a copy
+            bool hasRoom = TryHold(scanner.IsDone ? 2 * scanned : scanned); // a complete value is copied
             if (scanner.IsDone && hasRoom)
                 return Take(read.Buffer.Slice(0, scanned));
 
@@ -66,7 +66,7 @@ internal sealed class JsonBody(
         return request;
     }
 
-    // What is small fits what each call takes anyway.
+    // A small body is covered by the fixed amount that every call reserves.
     private bool TryHold(long bytes)
     {
         if (bytes <= Math.Max(_held, CallBudget.SmallBytes))

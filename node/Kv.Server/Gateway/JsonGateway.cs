@@ -23,10 +23,10 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
 {
     private const string Json = "application/json";
 
-    // What is eight letters in JSON may be one byte of a message, and not less, in all that makes sense.
+    // In any reasonable request, one protobuf byte takes at most eight characters of JSON.
     private const int LettersPerByte = 8;
 
-    // A shorter answer leaves with its length, and whole.
+    // Smaller responses are sent in one piece, with a Content-Length.
     private const int WholeBytesMax = 64 * 1024;
 
     private static readonly byte[] LineEnd = [(byte)'\n'];
@@ -109,13 +109,13 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         using var json = new JsonPieces(whole, answer, route.Response);
         while (await json.WriteNextAsync())
         {
-            // All of it is wanted.
+            // Buffer the whole response.
         }
 
         await http.WriteAsync(200, Json, whole.WrittenMemory);
     }
 
-    // Each piece when the client has made room for it.
+    // Streams the response in chunks, as fast as the client reads them.
     private static async Task PassOnAsync(PlainHttpCall http, GatewayRoute route, LocalAnswer answer)
     {
         http.ResponseHeaders.ContentType = Json;
@@ -127,7 +127,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         }
         catch (RpcException) when (http.HasStarted)
         {
-            http.Abort(); // nothing can be said any more but that it is not whole
+            http.Abort(); // too late for an error status; aborting marks the body as incomplete
         }
     }
 
@@ -140,7 +140,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         await PassOnAsync(http, route, call.ResponseStream);
     }
 
-    // The two directions do not wait for each other. A body that is no request, or that breaks off, ends the call.
+    // Requests and responses flow independently. A malformed or truncated body ends the call.
     private async Task ConverseAsync(PlainHttpCall http, GatewayRoute route)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.Cancelled, stop);
@@ -166,7 +166,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         }
     }
 
-    // Returns why it gave the call up, if it did.
+    // Returns the exception that made it cancel the call, or null.
     private static async Task<Exception?> SendAsync(
         JsonBody body, IClientStreamWriter<byte[]> requests, CancellationTokenSource ended)
     {
@@ -204,7 +204,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         }
     }
 
-    // An answer that has begun has its status, and what went wrong is its last line.
+    // If the response has started, its HTTP status is already sent, so the error becomes the last line of the body.
     private static async ValueTask EndAsync(PlainHttpCall http, Status status, bool isOfMany)
     {
         byte[] error = JsonAnswer.OfError((int)status.StatusCode, status.Detail, isOfMany);

@@ -6,12 +6,12 @@ using Kv.Store;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>Makes JSON of an answer while it comes, field by field: of a range there are never more than a few keys
-/// here. That works because whatever answers writes its fields in the order of their numbers, so that those of a list
-/// stand together.</summary>
+/// <summary>Converts a response to JSON field by field as it arrives, so only a few keys of a large range are in memory
+/// at once. This relies on the server writing fields in field-number order, which keeps the elements of a repeated
+/// field together.</summary>
 internal sealed class JsonPieces : IDisposable
 {
-    // A tag and a length; or a tag and a number.
+    // Two varints: a tag, followed by a length or a value.
     private const int HeadBytesMax = 20;
 
     private readonly LocalAnswer _answer;
@@ -29,7 +29,7 @@ internal sealed class JsonPieces : IDisposable
         _writer.WriteStartObject();
     }
 
-    /// <summary>Writes what has come; false if that was the last.</summary>
+    /// <summary>Converts the next chunk. Returns false at the end of the response.</summary>
     public async ValueTask<bool> WriteNextAsync()
     {
         ReadOnlySequence<byte> piece = await _answer.ReadAsync(_wanted);
@@ -48,7 +48,7 @@ internal sealed class JsonPieces : IDisposable
 
     public void Dispose() => _writer.Dispose();
 
-    // Returns how much was made of whole fields.
+    // Converts all complete fields and returns the number of bytes consumed.
     private long Write(in ReadOnlySequence<byte> piece)
     {
         long taken = 0;
@@ -64,7 +64,7 @@ internal sealed class JsonPieces : IDisposable
         }
     }
 
-    // Into the same array as the ones before, as each would be large garbage.
+    // Reuses one array to avoid a large allocation for each field.
     private ReadOnlySpan<byte> Join(in ReadOnlySequence<byte> field)
     {
         int length = checked((int)field.Length);
@@ -74,7 +74,7 @@ internal sealed class JsonPieces : IDisposable
         return _parted.AsSpan(0, length);
     }
 
-    // How long the next field is; if that cannot be told yet, one byte more than there is.
+    // Returns the length of the next field. If its header is incomplete, returns the available length plus one.
     private static long FieldBytes(in ReadOnlySequence<byte> rest)
     {
         Span<byte> head = stackalloc byte[HeadBytesMax];

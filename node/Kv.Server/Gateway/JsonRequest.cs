@@ -5,25 +5,25 @@ using Google.Protobuf.Reflection;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>Makes of a JSON object the protobuf message of a given type, as bytes: protobuf's JSON form as Go reads it
-/// with unknown fields let through.
+/// <summary>Converts a JSON object to a serialized protobuf message, following Go's protojson with unknown fields
+/// allowed.
 /// <code>
-/// names      as in the .proto file or in lowerCamelCase; unknown ones are passed over
-/// numbers    as numbers or in strings; 1.0 and 1e0 are 1
-/// bytes      base64, standard or for URLs, padded or not
-/// enums      by name or number; an unknown name is as if nothing were there
-/// null       as if nothing were there
+/// names      as in the .proto file or in lowerCamelCase; unknown names are ignored
+/// numbers    JSON numbers or strings; 1.0 and 1e0 are 1
+/// bytes      standard or URL-safe base64, padded or not
+/// enums      by name or number; an unknown name leaves the field unset
+/// null       leaves the field unset
 /// </code>
-/// Problems have etcd's words and places too, but Go varies its words from build to build.</summary>
+/// Error texts and positions match etcd's, although Go varies the texts between builds.</summary>
 internal static class JsonRequest
 {
-    /// <summary>How deep messages may lie in each other. What reads them here has the same limit.</summary>
+    /// <summary>The maximum message nesting depth. The server's protobuf parser has the same limit.</summary>
     private const int DepthMax = 100;
 
     private const int JsonDepthMax = 10_001;
 
-    /// <param name="json">One whole value, as <see cref="JsonScanner"/> found it.</param>
-    /// <exception cref="JsonRefusedException">It is no message of that type.</exception>
+    /// <param name="json">One complete value, as delimited by <see cref="JsonScanner"/>.</param>
+    /// <exception cref="JsonRefusedException">The value is not a valid message of that type.</exception>
     public static byte[] ToMessage(ReadOnlySpan<byte> json, MessageDescriptor type)
     {
         var message = new ArrayBufferWriter<byte>(json.Length + 1);
@@ -35,7 +35,7 @@ internal static class JsonRequest
         }
         catch (Exception fault) when (fault is JsonException or InvalidOperationException)
         {
-            // What the scanner lets pass and JSON does not allow: bytes that are not UTF-8, halves of surrogates.
+            // The scanner does not detect invalid UTF-8 or unpaired surrogates, so they fail here.
             throw new JsonRefusedException($"proto: {At(json, reader.TokenStartIndex)}: invalid UTF-8");
         }
 
@@ -189,7 +189,7 @@ internal static class JsonRequest
     {
         if (!reader.ValueIsEscaped)
         {
-            // The scanner has passed over it without looking at its letters.
+            // The scanner does not validate the encoding of strings.
             if (!System.Text.Unicode.Utf8.IsValid(reader.ValueSpan))
                 throw new JsonException();
             return reader.ValueSpan;
@@ -202,7 +202,7 @@ internal static class JsonRequest
     private static JsonRefusedException Unexpected(ReadOnlySpan<byte> json, ref Utf8JsonReader reader) => new(
         $"proto: syntax error {At(json, reader.TokenStartIndex)}: unexpected token {Token(json, ref reader)}");
 
-    // The token as it stands in the text, up to a length that a message can bear.
+    // The token's source text, truncated for use in an error message.
     private static string Token(ReadOnlySpan<byte> json, ref Utf8JsonReader reader)
     {
         const int ShownMax = 256;

@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>Finds where the first JSON value of a text ends, as the text comes in, in pieces of any size. What follows
-/// it is not looked at. No byte is looked at twice and nothing recurses, so neither a body that comes drop by drop
-/// nor one that is nested without end costs more than its length.
-/// <para>Problems are told in the words of Go's <c>encoding/json</c>, which reads the bodies in etcd.</para></summary>
+/// <summary>Finds the end of the first JSON value in text that arrives in chunks of any size. Anything after the value
+/// is ignored. The scanner reads each byte once and does not recurse, so its cost is linear even for tiny chunks or
+/// very deep nesting.
+/// <para>Error texts match Go's <c>encoding/json</c>, which etcd uses for request bodies.</para></summary>
 internal sealed class JsonScanner
 {
     /// <summary>How deep arrays and objects may be nested, as in Go.</summary>
@@ -15,11 +15,11 @@ internal sealed class JsonScanner
     private const byte Quote = (byte)'"';
     private const byte Backslash = (byte)'\\';
 
-    // Of each array or object that is open: whether it is an object.
+    // One item per open container: true for an object, false for an array.
     private readonly Stack<bool> _open = new();
     private Expected _next = Expected.Value;
     private string _word = "";
-    private int _position; // within a word, or within the digits of \u
+    private int _position; // offset in true/false/null or in a \u escape
     private bool _isKey;
 
     private enum Expected
@@ -46,20 +46,20 @@ internal sealed class JsonScanner
         Nothing,
     }
 
-    /// <summary>Whether anything but white space has come.</summary>
+    /// <summary>Whether anything other than white space has been read.</summary>
     public bool HasBegun { get; private set; }
 
-    /// <summary>Whether the value is whole.</summary>
+    /// <summary>Whether a complete, valid value has been read.</summary>
     public bool IsDone => _next == Expected.Nothing && Problem is null;
 
-    /// <summary>Why it is no JSON; null as long as it may be.</summary>
+    /// <summary>The syntax error, or null if the text is valid so far.</summary>
     public string? Problem { get; private set; }
 
     private bool IsNumberWhole =>
         _next is Expected.IntegerEnd or Expected.Integer or Expected.Fraction or Expected.Exponent;
 
-    /// <summary>Takes more of the text, up to the end of the value or to the first problem; returns how many bytes that
-    /// were.</summary>
+    /// <summary>Scans more text, stopping at the end of the value or the first error. Returns the number of bytes
+    /// consumed.</summary>
     public int Read(ReadOnlySpan<byte> text)
     {
         for (int index = 0; index < text.Length; index++)
@@ -69,7 +69,7 @@ internal sealed class JsonScanner
                 continue;
             if (IsNumberWhole && _open.Count == 0 && !IsInNumber(letter))
             {
-                _next = Expected.Nothing; // the letter is not part of it
+                _next = Expected.Nothing; // this byte is not part of the number
                 return index;
             }
 
@@ -81,7 +81,7 @@ internal sealed class JsonScanner
         return text.Length;
     }
 
-    /// <summary>Says that the text is over.</summary>
+    /// <summary>Signals the end of the input.</summary>
     public void End()
     {
         if (IsNumberWhole && _open.Count == 0)
@@ -276,7 +276,7 @@ internal sealed class JsonScanner
                 _next = Expected.ExponentSign;
                 break;
             default:
-                EndValue(); // only what holds the number can say whether the letter may follow
+                EndValue(); // the enclosing array or object validates this byte
                 EndItem(letter);
                 break;
         }
@@ -305,7 +305,7 @@ internal sealed class JsonScanner
 
     private void Fail(byte letter, string where) => Problem = $"invalid character {Quoted(letter)} {where}";
 
-    // As Go quotes a character; it takes a byte for the character of that number.
+    // Quotes a character as Go does, treating the byte as a code point.
     private static string Quoted(byte letter) => letter switch
     {
         (byte)'\'' => @"'\''",

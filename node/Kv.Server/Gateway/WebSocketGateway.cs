@@ -7,9 +7,9 @@ using Kv.Grpc.Local;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>The JSON gateway for who can only open WebSockets. As in etcd, the texts that come are the body of the
-/// request, one after another, and each answer is a text: so a watch can be asked for more while it answers. The call
-/// ends when the client closes; when the call ends first, the server closes.</summary>
+/// <summary>The JSON gateway over WebSockets. As in etcd, the incoming messages together form the request body, and
+/// each response is one text message. A client can therefore add watches while it receives events. Closing the socket
+/// ends the call; if the call ends first, the server closes the socket.</summary>
 internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
 {
     private const int ReceiveBytes = 4096;
@@ -39,7 +39,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
         }
         catch (Exception gone) when (gone is OperationCanceledException or WebSocketException or IOException)
         {
-            // The client has closed, or is not there any more.
+            // The client closed the socket or disconnected.
         }
         finally
         {
@@ -70,7 +70,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
             }
             else
             {
-                // The two directions do not wait for each other; a text that is no request ends the call.
+                // Requests and responses flow independently. A malformed request ends the call.
                 using var stop = CancellationTokenSource.CreateLinkedTokenSource(ended.Token);
                 using var call = calls.AsyncDuplexStreamingCall(
                     route.Method, host: null, options.WithCancellationToken(stop.Token));
@@ -101,7 +101,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
     private static Status ToStatus(Exception refused) => new(
         refused is BodyTooLargeException ? StatusCode.ResourceExhausted : StatusCode.InvalidArgument, refused.Message);
 
-    // Returns why it gave the call up, if it did.
+    // Returns the status to report if it cancelled the call.
     private static async Task<Status> RequestsAsync(
         JsonBody body, IClientStreamWriter<byte[]> requests, CancellationTokenSource stop)
     {
@@ -139,7 +139,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
         return socket.SendAsync(json.WrittenMemory, WebSocketMessageType.Text, endOfMessage: true, cancelled);
     }
 
-    // One text, which a large answer leaves in as many frames as it comes in pieces.
+    // Sends the response as one text message, with one frame per chunk.
     private static async Task SendAsync(
         WebSocket socket, GatewayRoute route, LocalAnswer answer, CancellationToken cancelled)
     {
@@ -153,7 +153,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
         }
     }
 
-    // Into the body of the request; a pipe that is full makes the client wait.
+    // Copies incoming messages into the request body. A full pipe applies backpressure to the client.
     private static async Task ReceiveAsync(WebSocket socket, PipeWriter body, CancellationTokenSource ended)
     {
         try
@@ -173,7 +173,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
         }
         catch (Exception gone) when (gone is OperationCanceledException or WebSocketException or IOException)
         {
-            // The call has ended, or the client is not there any more.
+            // The call ended or the client disconnected.
         }
 
         await body.CompleteAsync();

@@ -8,28 +8,28 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>The handshake of RFC 6455, section 4.2, on a connection of HTTP/1.1. A page in a browser can set no header,
-/// so its token comes as if it were a protocol: <c>Sec-WebSocket-Protocol: Bearer, TOKEN</c>.</summary>
+/// <summary>The WebSocket handshake (RFC 6455, section 4.2) over HTTP/1.1. Browser scripts cannot set headers on it, so
+/// they pass the token as a subprotocol: <c>Sec-WebSocket-Protocol: Bearer, TOKEN</c>.</summary>
 internal static class WebSocketUpgrade
 {
     private const string Bearer = "Bearer";
     private const string Version = "13";
     private const int KeyBytes = 16;
-    private const string Salt = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"; // the RFC's
+    private const string Salt = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"; // from RFC 6455
 
     public static bool IsWanted(PlainHttpCall http) =>
         http.Method == "GET"
         && http.Features.Get<IHttpUpgradeFeature>() is { IsUpgradableRequest: true }
         && http.RequestHeaders.Upgrade.ToString().Equals("websocket", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The token that came with the request; null if none did.</summary>
+    /// <summary>The request's bearer token, or null.</summary>
     public static string? TokenOf(PlainHttpCall http)
     {
         string[] words = Protocols(http);
         return words is [Bearer, var token, ..] ? token : null;
     }
 
-    /// <summary>Null if the request is not well formed: then it has been answered.</summary>
+    /// <summary>Accepts the upgrade. If the request is malformed, sends an error response and returns null.</summary>
     public static async Task<WebSocket?> TryAcceptAsync(PlainHttpCall http)
     {
         string key = http.RequestHeaders.SecWebSocketKey.ToString();

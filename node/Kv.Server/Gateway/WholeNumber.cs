@@ -3,11 +3,11 @@ using System.Text;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>Whole numbers as JSON may write them: <c>12</c>, <c>-3</c>, <c>1.0</c>, <c>12e3</c>,
-/// <c>1.5e1</c>.</summary>
+/// <summary>Parses integers in any JSON notation: <c>12</c>, <c>-3</c>, <c>1.0</c>, <c>12e3</c>, <c>1.5e1</c>.
+/// </summary>
 internal static class WholeNumber
 {
-    // Longer than any number of 64 bits is in any sensible form.
+    // Long enough for any reasonable notation of a 64-bit integer.
     private const int LettersMax = 64;
     private const int ExponentMax = 40;
 
@@ -29,7 +29,7 @@ internal static class WholeNumber
         int zeros = exponent - fraction.Length;
         if (zeros < 0)
         {
-            // 120e-1 is whole, 12e-1 is not.
+            // 120e-1 is an integer; 12e-1 is not.
             int kept = digits.Length + zeros;
             if (kept < 1 || digits[kept..].Trim('0').Length > 0 || digits[..kept] is "-")
                 return IsZero(digits);
@@ -50,7 +50,7 @@ internal static class WholeNumber
         int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent)
         && Math.Abs((long)exponent) <= ExponentMax;
 
-    // A string that holds a number holds nothing else: no space, no plus before it.
+    // A quoted number may not contain white space or a leading plus sign.
     private static bool IsNumber(ReadOnlySpan<byte> text)
     {
         var scanner = new JsonScanner();

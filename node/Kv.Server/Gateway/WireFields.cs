@@ -2,8 +2,8 @@ using System.Buffers;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>Writes one field of a protobuf message. As proto3 has it, what is zero or empty is left out, unless its
-/// being there says something.</summary>
+/// <summary>Writes one protobuf field. As in proto3, a zero or empty value is omitted unless the field's presence is
+/// significant.</summary>
 internal readonly struct WireFields(IBufferWriter<byte> message, int field, bool isAlways)
 {
     private const int VarintType = 0;
@@ -18,7 +18,7 @@ internal readonly struct WireFields(IBufferWriter<byte> message, int field, bool
         Varint(value);
     }
 
-    /// <summary>Bytes, text or a message: a message that is empty is there all the same.</summary>
+    /// <summary>Writes bytes, a string or a nested message. An empty message still counts as present.</summary>
     public void Bytes(ReadOnlySpan<byte> value)
     {
         if (value.IsEmpty && !isAlways)

@@ -7,9 +7,9 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Server.Http;
 
-/// <summary>What client URLs answer to those who do not speak gRPC: the pages of <see cref="PlainSite"/> and, unless it
-/// is switched off, the JSON form of the API.</summary>
-/// <param name="isAuthOn">Whether users must say who they are.</param>
+/// <summary>Handles non-gRPC requests on client URLs: the endpoints of <see cref="PlainSite"/> and, if enabled, the
+/// JSON gateway.</summary>
+/// <param name="isAuthOn">Whether auth is enabled.</param>
 internal sealed class ClientSite(
     PlainSite site, JsonGateway? gateway, NodeConfiguration configuration, Func<bool> isAuthOn)
 {
@@ -40,7 +40,8 @@ internal sealed class ClientSite(
             await gateway.AnswerAsync(call);
     }
 
-    // By gRPC the name in its certificate would say who calls. Here it does not, and who believes it does shall know.
+    // Over gRPC, the certificate's common name identifies the user. The gateway ignores it, so return an explicit error
+    // to a client that may rely on it.
     private PlainAnswer? RefuseName(PlainHttpCall call)
     {
         if (!configuration.Tls.Client.DemandsCertificates || !isAuthOn())

@@ -7,11 +7,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Http;
 
-/// <summary>The answers to those who ask how the node is. <c>/health</c> judges by alarms, leader and a read;
-/// <c>/livez</c> asks whether a restart would help, <c>/readyz</c> whether clients should be sent here.
+/// <summary>The HTTP health endpoints. <c>/health</c> checks alarms, the leader and a read. <c>/livez</c> fails if a
+/// restart would help. <c>/readyz</c> fails if clients should not be sent to this member.
 /// <code>
 /// check               livez  readyz   fails when
-/// serializable_read     x      x      this member cannot read what it has
+/// serializable_read     x      x      this member cannot read its own store
 /// linearizable_read            x      the cluster cannot confirm a read
 /// data_corruption              x      a CORRUPT alarm is raised
 /// non_learner                  x      this member is a learner
@@ -28,7 +28,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
     private static readonly string[] LiveChecks = [SerializableRead];
     private static readonly string[] ReadyChecks = [DataCorruption, SerializableRead, LinearizableRead, NonLearner];
 
-    /// <summary>Null if the path is not of health.</summary>
+    /// <summary>Returns null if the path is not a health endpoint.</summary>
     public async ValueTask<PlainAnswer?> TryAnswerAsync(PlainRequest request, CancellationToken cancelled) =>
         request.Path.Split('/') switch
         {
@@ -62,7 +62,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
         return PlainAnswer.Refuse(503, body);
     }
 
-    /// <summary>What ails the node; empty if nothing.</summary>
+    /// <summary>Returns the reason why the node is unhealthy, or an empty string.</summary>
     private async ValueTask<string> FindReasonAsync(
         string[] excluded, bool isSerializable, CancellationToken cancelled)
     {
@@ -102,7 +102,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
             .With("X-Content-Type-Options", "nosniff");
     }
 
-    /// <summary>Null if all is well.</summary>
+    /// <summary>Runs one check and returns its error, or null if it passes.</summary>
     private async ValueTask<string?> RunAsync(string check, CancellationToken cancelled) => check switch
     {
         NonLearner => node.IsLearner ? "not supported for learner" : null,

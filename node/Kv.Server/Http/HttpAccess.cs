@@ -2,24 +2,24 @@ using Kv.Server.Configuration;
 
 namespace Kv.Server.Http;
 
-/// <summary>Who may speak plain HTTP on client URLs. Browsers are told whose pages may call, and hosts that were not
-/// allowed are refused: a page of a stranger must not reach a node by giving its own name our address. With TLS it
-/// cannot, as our certificate is not for its name.</summary>
+/// <summary>Access control for non-gRPC requests on client URLs: CORS headers and the host allow list. The allow list
+/// prevents DNS rebinding attacks. TLS requests skip it, because the node's certificate is not valid for the attacker's
+/// host name.</summary>
 internal sealed class HttpAccess(HttpSettings settings)
 {
     private const string Anybody = "*";
 
-    /// <summary>What a browser gets that asks before it calls.</summary>
+    /// <summary>The response to a CORS preflight request.</summary>
     public static PlainAnswer Preflight { get; } = PlainAnswer.Of(200, PlainAnswer.Text, "");
 
-    /// <summary>The answer to who asks for a host that is not ours; null if all is well.</summary>
+    /// <summary>Returns an error response if the request's host is not allowed, otherwise null.</summary>
     public PlainAnswer? Refuse(PlainRequest request) =>
         request.IsSecured || IsAllowed(settings.Hosts, HostOf(request))
             ? null
             : PlainAnswer.Refuse(
                 421, $"The host '{HostOf(request)}' is not allowed. To allow it, add it to --host-whitelist.");
 
-    /// <summary>What goes with every other answer; nothing for pages that may not call.</summary>
+    /// <summary>The CORS headers for a response. Empty if the origin is not allowed.</summary>
     public IReadOnlyList<(string Name, string Value)> OriginHeaders(PlainRequest request)
     {
         string origin = settings.Origins.Contains(Anybody) ? Anybody : request.Header("Origin");
@@ -36,7 +36,7 @@ internal sealed class HttpAccess(HttpSettings settings)
     private static bool IsAllowed(IReadOnlyList<string> allowed, string name) =>
         allowed.Count == 0 || allowed.Contains(Anybody) || allowed.Contains(name);
 
-    /// <summary>The name that was asked for, without a port.</summary>
+    /// <summary>The Host header without its port.</summary>
     private static string HostOf(PlainRequest request)
     {
         string host = request.Header("Host");

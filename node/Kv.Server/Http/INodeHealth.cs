@@ -1,6 +1,6 @@
 namespace Kv.Server.Http;
 
-/// <summary>What the HTTP endpoints ask of the node.</summary>
+/// <summary>The node state that the HTTP endpoints need.</summary>
 public interface INodeHealth
 {
     bool HasLeader { get; }
@@ -14,15 +14,16 @@ public interface INodeHealth
 
     RaftSummary Raft { get; }
 
-    /// <summary>Reads something, to see that it can be done: null if so, else the error in etcd's words.</summary>
+    /// <summary>Performs a test read. Returns null on success, otherwise etcd's error text.</summary>
     ValueTask<string?> TryReadAsync(bool isLinearizable, CancellationToken cancelled);
 }
 
-/// <summary>As etcd words them: <c>3.7.1</c>; a cluster version that is not known yet is <c>not_decided</c>.</summary>
+/// <summary>Versions in etcd's format, such as <c>3.7.1</c>. The cluster version is <c>not_decided</c> until it is
+/// known.</summary>
 public sealed record NodeVersions(string Server, string Cluster, string Storage);
 
-/// <summary>Where this member's Raft stands.</summary>
-/// <param name="State"><c>StateLeader</c>, <c>StateFollower</c>, <c>StateCandidate</c> or
-/// <c>StatePreCandidate</c>.</param>
+/// <summary>This member's Raft status.</summary>
+/// <param name="State"><c>StateLeader</c>, <c>StateFollower</c>, <c>StateCandidate</c> or <c>StatePreCandidate</c>.
+/// </param>
 public sealed record RaftSummary(
     ulong Id, ulong Term, ulong Vote, ulong Commit, ulong Leader, string State, ulong Applied);

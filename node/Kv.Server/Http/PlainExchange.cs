@@ -3,29 +3,29 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Server.Http;
 
-/// <summary>A plain HTTP request, as far as our answers depend on it.</summary>
-/// <param name="Query">All values of a name in the query; none if it is not there.</param>
-/// <param name="Header">A header by its name; empty if it is not there.</param>
+/// <summary>The parts of a non-gRPC HTTP request that the endpoints use.</summary>
+/// <param name="Query">Returns all values of a query parameter; empty if it is absent.</param>
+/// <param name="Header">Returns a header's value; empty if it is absent.</param>
 public sealed record PlainRequest(
     string Method, string Path, Func<string, StringValues> Query, Func<string, string> Header)
 {
-    /// <summary>Whether it came by TLS.</summary>
+    /// <summary>Whether the request arrived over TLS.</summary>
     public bool IsSecured { get; init; }
 }
 
-/// <summary>What is answered. The body of an answer to HEAD is left out by whoever sends it.</summary>
+/// <summary>An HTTP response. For a HEAD request, the transport omits the body.</summary>
 public sealed record PlainAnswer(int Status, string ContentType, ReadOnlyMemory<byte> Body)
 {
     public const string Text = "text/plain; charset=utf-8";
 
-    /// <summary>Headers besides the type and the length of the body.</summary>
+    /// <summary>Headers other than Content-Type and Content-Length.</summary>
     public IReadOnlyList<(string Name, string Value)> Headers { get; init; } = [];
 
     public static PlainAnswer Of(int status, string contentType, string body) =>
         new(status, contentType, Encoding.UTF8.GetBytes(body));
 
-    /// <summary>A refusal in the form that Go's servers give it: a line of text that no browser shall take for
-    /// anything else.</summary>
+    /// <summary>An error response like Go's http.Error: one line of plain text, with content sniffing disabled.
+    /// </summary>
     public static PlainAnswer Refuse(int status, string message) =>
         Of(status, Text, message + "\n").With("X-Content-Type-Options", "nosniff");
 

@@ -2,10 +2,10 @@ using Kv.Grpc;
 
 namespace Kv.Server.Http;
 
-/// <summary>From the server's calls to our requests, and from our answers back.</summary>
+/// <summary>Adapts the server's HTTP calls to the request and response records that the endpoints use.</summary>
 public static class PlainHttpBridge
 {
-    /// <summary>What a <see cref="GrpcServer"/> is given for requests that are not gRPC.</summary>
+    /// <summary>Creates the handler that a <see cref="GrpcServer"/> calls for non-gRPC requests.</summary>
     public static PlainHttpMethod ToMethod(
         Func<PlainRequest, CancellationToken, ValueTask<PlainAnswer>> answer) =>
         async call =>

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Http;
 
-/// <summary>The servers of a node without gRPC: HTTP of clients, or metrics and health alone.</summary>
+/// <summary>The node's HTTP-only servers, for the client HTTP URLs and for the metrics URLs.</summary>
 internal sealed class PlainServers(ILogger log) : IAsyncDisposable
 {
     private readonly List<GrpcServer> _servers = [];
@@ -34,7 +34,7 @@ internal sealed class PlainServers(ILogger log) : IAsyncDisposable
     /// <summary>Stops listening, and gives the open requests some time to finish.</summary>
     public Task StopAsync(TimeSpan grace) => Task.WhenAll(_servers.Select(server => server.StopAsync(grace)));
 
-    /// <summary>Returns when nobody is answered any more; more than once if need be.</summary>
+    /// <summary>Stops all servers. Safe to call more than once.</summary>
     public async ValueTask DisposeAsync()
     {
         foreach (GrpcServer server in _servers)

@@ -5,15 +5,14 @@ using Kv.Server.Metrics;
 
 namespace Kv.Server.Http;
 
-/// <summary>All that is served over plain HTTP.
+/// <summary>All non-gRPC HTTP endpoints except the JSON gateway, which <see cref="ClientSite"/> adds.
 /// <code>
 ///                               client URLs   metrics URLs
 /// /health /livez /readyz             x             x
 /// /metrics                           x             x
 /// /version                           x
 /// /debug/vars                        x
-/// </code>
-/// except the JSON form of the API, which <see cref="ClientSite"/> puts beside it.</summary>
+/// </code></summary>
 public sealed class PlainSite(HealthEndpoints health, INodeHealth node, NodeMetrics metrics)
 {
     private const string Json = "application/json";
@@ -29,7 +28,7 @@ public sealed class PlainSite(HealthEndpoints health, INodeHealth node, NodeMetr
             .Aggregate(answer, (before, header) => before.With(header.Name, header.Value));
     }
 
-    /// <summary>On a metrics URL.</summary>
+    /// <summary>Handles a request on a metrics URL.</summary>
     public async ValueTask<PlainAnswer> AnswerMetricsAsync(PlainRequest request, CancellationToken cancelled) =>
         await health.TryAnswerAsync(request, cancelled)
             ?? (request.Path == "/metrics" ? Metrics() : PlainAnswer.NotFound());
@@ -59,7 +58,7 @@ public sealed class PlainSite(HealthEndpoints health, INodeHealth node, NodeMetr
             ["storage"] = versions.Storage,
         }.ToJsonString());
 
-    /// <summary>What Go's <c>expvar</c> shows, as far as there is anything here to show.</summary>
+    /// <summary>The subset of Go's <c>expvar</c> output that applies to this server.</summary>
     private PlainAnswer Variables()
     {
         var raft = node.Raft;

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Logging;
 
-/// <summary>One thing that happened, before it is a line.</summary>
+/// <summary>A log event before formatting.</summary>
 internal readonly record struct LogEvent(
     DateTimeOffset Time,
     LogLevel Level,
@@ -18,12 +18,13 @@ internal readonly record struct LogEvent(
     IReadOnlyList<KeyValuePair<string, object?>> Fields,
     Exception? Exception);
 
-/// <summary>Lines as etcd writes them, which is what its users' log collectors read.
+/// <summary>Formats log lines as etcd does, so existing log collectors can parse them.
 /// <code>
-/// json      {"level":"info","ts":"2026-08-20T10:00:00.123456Z","caller":"node/Started","msg":"...","key":"value"}
+/// json      {"level":"info","ts":"2026-08-20T10:00:00.123456Z","caller":"node/Started",
+///            "msg":"...","key":"value"}
 /// console   2026-08-20T10:00:00.123456Z TAB info TAB node/Started TAB ... TAB {"key":"value"}
 /// </code>
-/// A field's name is the parameter's, with hyphens: <c>localMemberId</c> is <c>local-member-id</c>.</summary>
+/// Field names are parameter names in kebab case: <c>localMemberId</c> becomes <c>local-member-id</c>.</summary>
 internal static class LineFormat
 {
     private static readonly JsonWriterOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -112,7 +113,7 @@ internal static class LineFormat
         }
     }
 
-    /// <summary>To the microsecond, trailing zeros left out, an offset without a colon.</summary>
+    /// <summary>Formats with microsecond precision, no trailing zeros, and no colon in the UTC offset.</summary>
     private static string Timestamp(DateTimeOffset time)
     {
         string local = time.ToString("yyyy-MM-ddTHH:mm:ss.FFFFFF", CultureInfo.InvariantCulture);

@@ -2,9 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Logging;
 
-/// <summary>Takes lines to their outputs on a thread of its own, so that whoever logs never waits for a terminal or a
-/// disk. When the queue is full, lines are dropped and counted, the lesser ones (debug and info) first; the count is
-/// written once there is room.</summary>
+/// <summary>Writes log lines on a dedicated thread, so logging never blocks on a terminal or disk. When the queue fills
+/// up, lines are dropped, starting with debug and info. The number of dropped lines is logged once there is room.
+/// </summary>
 internal sealed class LineQueue : IDisposable
 {
     private const int LinesMax = 8192;
@@ -19,8 +19,8 @@ internal sealed class LineQueue : IDisposable
     private long _dropped;
     private bool _isStopping;
 
-    /// <param name="outputs">Owned from here on.</param>
-    /// <param name="toDropNotice">The line that says how many lines were dropped.</param>
+    /// <param name="outputs">The queue takes ownership of these streams.</param>
+    /// <param name="toDropNotice">Formats the line that reports how many lines were dropped.</param>
     public LineQueue(IReadOnlyList<ILogOutput> outputs, Func<long, LogLine> toDropNotice)
     {
         _outputs = outputs;
@@ -46,7 +46,7 @@ internal sealed class LineQueue : IDisposable
         }
     }
 
-    /// <summary>Writes what is waiting, unless the outputs take longer than a moment.</summary>
+    /// <summary>Flushes the queued lines, with a short timeout.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -72,8 +72,8 @@ internal sealed class LineQueue : IDisposable
             output.Dispose();
     }
 
-    /// <summary>Exchanges an empty list for the one that has gathered; false when all is written and no more
-    /// comes.</summary>
+    /// <summary>Swaps an empty list for the queued lines. Returns false once the queue is stopping and drained.
+    /// </summary>
     private bool TryTake(ref List<LogLine> lines)
     {
         lock (_gate)
@@ -97,7 +97,8 @@ internal sealed class LineQueue : IDisposable
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            // A closed pipe or a full disk takes no lines, and there is nowhere to say so: the data path goes on.
+            // The pipe is closed or the disk is full. There is nowhere to report that, so drop the lines and keep
+            // serving.
         }
     }
 }

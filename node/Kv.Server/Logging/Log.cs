@@ -4,9 +4,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Logging;
 
-/// <summary>Every line that the server writes by itself. Texts and field names are etcd's where it writes such a line,
-/// since people search for them; what changes from case to case stands in fields, never in the text. Keys, values,
-/// tokens and passwords do not appear here.</summary>
+/// <summary>The server's log messages. Where etcd has the same message, the text and field names match, because users
+/// search for them. Variable data goes in fields, never in the text. Keys, values, tokens and passwords are never
+/// logged.</summary>
 internal static partial class Log
 {
     [LoggerMessage(LogLevel.Information, "Running: ")]

@@ -4,8 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Logging;
 
-/// <summary>Where the loggers of this process come from. One per process; its disposal writes what is still
-/// waiting.</summary>
+/// <summary>The process's single logger factory. Disposing it flushes the queued lines.</summary>
 public sealed class NodeLog : ILoggerFactory
 {
     private readonly LogSettings _settings;
@@ -20,7 +19,8 @@ public sealed class NodeLog : ILoggerFactory
             time.GetLocalNow(), LogLevel.Warning, "log/Dropped", "dropped log lines", [new("count", dropped)], null)));
     }
 
-    /// <summary>Opens the outputs; <paramref name="fault"/> says which cannot be written to.</summary>
+    /// <summary>Opens the log outputs. On failure, <paramref name="fault"/> names the output that is not writable.
+    /// </summary>
     public static bool TryOpen(
         LogSettings settings,
         TimeProvider time,
@@ -49,7 +49,7 @@ public sealed class NodeLog : ILoggerFactory
         return fault is null;
     }
 
-    /// <param name="categoryName">Stands before the slash in a line's <c>caller</c>.</param>
+    /// <param name="categoryName">Appears before the slash in each line's <c>caller</c> field.</param>
     public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName, LowestOf(categoryName));
 
     public void AddProvider(ILoggerProvider provider) =>
@@ -67,7 +67,8 @@ public sealed class NodeLog : ILoggerFactory
             new FileStream(output, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0)),
     };
 
-    /// <summary>The framework tells of every connection at levels that we keep for what an operator must see.</summary>
+    /// <summary>The minimum level for a category. ASP.NET Core logs every connection at Information, so its categories
+    /// start at Warning unless debug logging is on.</summary>
     private LogLevel LowestOf(string category)
     {
         bool isOurs = !category.StartsWith("Microsoft.", StringComparison.Ordinal);

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Logging;
 
-/// <summary>Writes what was noticed while there was no log yet.</summary>
+/// <summary>Logs the configuration notices collected before logging was set up.</summary>
 internal static class Notices
 {
     [SuppressMessage("Performance", "CA1848", Justification = "The texts were made when the configuration was read.")]

@@ -6,8 +6,8 @@ using Kv.Store;
 
 namespace Kv.Server.Membership;
 
-/// <summary>Asks the leader, whoever that is, what only the leader can answer. Goes on until somebody answers or the
-/// time is up: while there is an election under way, nobody does.</summary>
+/// <summary>Runs leader-only requests on the current leader. Retries until it gets a response or times out, because
+/// there is no leader during an election.</summary>
 internal sealed class LeaderCalls(
     ReplicaView view, MemberBook members, PeerClient peers, TimeProvider time, TimeSpan patience)
 {
@@ -15,8 +15,8 @@ internal sealed class LeaderCalls(
 
     public PeerClient Peers => peers;
 
-    /// <summary>Runs <paramref name="here"/> if this member leads, else <paramref name="there"/> with a URL of the
-    /// leader, until one of them has an answer (not null). Throws with etcd's status when the time is up.</summary>
+    /// <summary>Runs <paramref name="here"/> if this member is the leader, otherwise <paramref name="there"/> with a
+    /// URL of the leader. Retries until the result is not null. Throws with etcd's status on timeout.</summary>
     public async Task<T> AskAsync<T>(
         Func<Task<T?>> here, Func<Uri, CancellationToken, Task<T?>> there, CancellationToken cancelled)
         where T : class
@@ -56,14 +56,14 @@ internal sealed class LeaderCalls(
             }
             catch (Exception fault) when (IsUnanswered(fault, limit))
             {
-                // It may have just ceased to lead, or to run.
+                // The leader may have just stepped down or stopped.
             }
         }
 
         return null;
     }
 
-    // One that is paused or cut off never answers, and soon another leads who does.
+    // Abandons the request when the leader changes, because a paused or partitioned leader would never respond.
     private async Task<T?> WhileLeadingAsync<T>(
         NodeId leader, Func<CancellationToken, Task<T?>> ask, CancellationToken limit)
     {
@@ -76,7 +76,7 @@ internal sealed class LeaderCalls(
         return await asked;
     }
 
-    // A connection that is not made in time is told as cancelled, though nobody cancelled.
+    // HttpClient reports a connect timeout as a cancellation, even though the token was not cancelled.
     private static bool IsUnanswered(Exception fault, CancellationToken limit) =>
         fault is HttpRequestException || (fault is OperationCanceledException && !limit.IsCancellationRequested);
 }

@@ -5,17 +5,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Membership;
 
-/// <summary>Applies <c>--max-learners</c> before a learner is proposed. The limit then travels with the entry, since
+/// <summary>Enforces <c>--max-learners</c> before a learner is proposed. The limit is then stored in the entry, because
 /// flags may differ between members (<see cref="MembershipRules"/>).
-/// <para>Members of etcd do not read it there: each uses its own flag, which is 1 by default, and refuses the learner
-/// that others take. So a second learner is proposed only if every member that has started is known to read
-/// it.</para></summary>
+/// <para>etcd members ignore the stored limit and use their own flag, which defaults to 1, so they could reject a
+/// learner that other members accept. A second learner is therefore proposed only if every started member is known to
+/// use the stored limit.</para></summary>
 internal sealed class LearnerLimit(int max, ulong self, MemberBook members, PeerClient peers, ILogger log)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <summary>The context of the entry that adds the learner. Throws with etcd's status if there are too
-    /// many.</summary>
+    /// <summary>Encodes the context of the entry that adds the learner. Throws with etcd's status if there are too many
+    /// learners.</summary>
     public async Task<byte[]> EncodeAsync(ClusterMember learner)
     {
         int learners = members.Members.Count(static member => member.IsLearner);

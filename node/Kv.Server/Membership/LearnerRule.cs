@@ -5,9 +5,8 @@ using Kv.Store;
 
 namespace Kv.Server.Membership;
 
-/// <summary>What a member that is a learner answers: as in etcd, only its status, serializable ranges and a snapshot
-/// of itself. Everything else goes to a voter, so that no client takes for the cluster what is still catching
-/// up.</summary>
+/// <summary>Restricts the calls that a learner serves. As in etcd, only Status, serializable Range and Snapshot are
+/// allowed. Other calls must go to a voter, because a learner may still be catching up.</summary>
 internal sealed class LearnerRule(ulong self, MemberBook members)
 {
     private const string StatusPath = "/etcdserverpb.Maintenance/Status";
@@ -16,14 +15,13 @@ internal sealed class LearnerRule(ulong self, MemberBook members)
 
     private volatile bool _isLearner;
 
-    /// <summary>Whether this member is one now.</summary>
     public bool IsLearner => _isLearner;
 
-    /// <summary>To be called at the start and whenever the members have changed.</summary>
+    /// <summary>Call this at startup and after every membership change.</summary>
     public void Update() => _isLearner = members.Find(self) is { IsLearner: true };
 
-    /// <summary>Whether a call may begin. A range may; whether it is serializable is seen when it has been
-    /// read.</summary>
+    /// <summary>Decides whether a call may start. Range is always admitted; its handler checks whether the request is
+    /// serializable.</summary>
     public Status Admit(GrpcMethod method) => !_isLearner || method.Path is StatusPath or SnapshotPath or RangePath
         ? Status.DefaultSuccess
         : Refusal.ToStatus(KvError.NotSupportedForLearner);

@@ -7,9 +7,9 @@ using Kv.Store.Leases;
 
 namespace Kv.Server.Membership;
 
-/// <summary>How long leases live is known to the leader alone: what clients ask of any member about it is answered
-/// here, or passed on to the leader. Two that both take themselves for the leader must not each keep a lock alive for
-/// another client, so who renews a lease has proven that it leads.</summary>
+/// <summary>Serves lease renewals and TTL queries. Only the leader tracks lease expiry, so other members forward them.
+/// The leader confirms its leadership before it renews a lease. Otherwise a deposed leader and the new one could each
+/// keep the same lock alive for a different client.</summary>
 internal sealed class LeaseDesk(
     LeaseBook book,
     LeaseClock clock,
@@ -27,11 +27,11 @@ internal sealed class LeaseDesk(
     private const string LeaseNotFound = "lease not found";
     private const string Behind = "waiting for node to catch up its applied index has timed out";
 
-    // Its clock may have yet to notice that this member has lost leadership, or has it again.
+    // Compares terms because the lease clock may not have noticed yet that this member lost or regained leadership.
     private bool IsPrimary => leadership.Term is not 0 and var term && term == clock.Term;
 
-    /// <summary>Begins a lease's life anew; returns its time to live in seconds, 0 if the lease is gone. Throws with
-    /// etcd's status if no leader answers.</summary>
+    /// <summary>Renews a lease and returns its TTL in seconds, or 0 if the lease does not exist. Throws with etcd's
+    /// status if no leader responds.</summary>
     public async Task<long> RenewAsync(long id, CancellationToken cancelled)
     {
         if (clock.Renew(id, leadership.ProvenTerm, out long ttl) == LeaseRenewal.Renewed)
@@ -44,10 +44,11 @@ internal sealed class LeaseDesk(
         return renewal.Ttl;
     }
 
-    /// <summary>The same for another member, if this one leads.</summary>
+    /// <summary>Handles a renewal forwarded by a peer. Fails unless this member is the leader.</summary>
     public ValueTask<PeerAnswer<long>> RenewForPeerAsync(long id) => RenewHereAsync(id);
 
-    /// <summary>What is left of a lease, with its keys if asked for; TTL -1 if it is gone.</summary>
+    /// <summary>Returns a lease's remaining TTL and, if requested, its keys. The TTL is -1 if the lease does not exist.
+    /// </summary>
     public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(
         LeaseTimeToLiveRequest request, CancellationToken cancelled)
     {
@@ -101,7 +102,7 @@ internal sealed class LeaseDesk(
         {
             LeaseRenewal.Renewed => PeerAnswer.Of(ttl),
             LeaseRenewal.NotFound => PeerAnswer.Refuse<long>(NotFound, LeaseNotFound),
-            _ => PeerAnswer.Refuse<long>(Bad, NotPrimary), // who leads next will be asked again
+            _ => PeerAnswer.Refuse<long>(Bad, NotPrimary), // the caller retries on the next leader
         };
     }
 
@@ -134,7 +135,7 @@ internal sealed class LeaseDesk(
         return response;
     }
 
-    // Whoever was granted the lease was told so by a member that had applied it; this one may have yet to.
+    // Another member may have applied and acknowledged the grant before this member applied it.
     private async Task<bool> IsCaughtUpAsync()
     {
         try

@@ -4,16 +4,16 @@ using Kv.Store;
 
 namespace Kv.Server.Membership;
 
-/// <summary>Keeps the transport in step with the membership.</summary>
-/// <param name="told">The members that the cluster named when this one joined it. It has to speak with them long before
-/// it has come to the entries that name them.</param>
+/// <summary>Keeps the transport's peers in sync with the cluster membership.</summary>
+/// <param name="told">The member list received when joining. This member must talk to those peers long before it
+/// applies the entries that add them.</param>
 internal sealed class PeerList(
     ulong self, MemberBook members, IReadOnlyList<ClusterMember> told, PeerTransport transport)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, IReadOnlyList<string>> _known = [];
 
-    /// <summary>To be called at the start and after every change; any thread.</summary>
+    /// <summary>Call this at startup and after every membership change. Thread-safe.</summary>
     public void Update()
     {
         lock (_gate)

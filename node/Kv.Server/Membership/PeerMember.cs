@@ -11,7 +11,7 @@ using Kv.Store;
 
 namespace Kv.Server.Membership;
 
-/// <summary>This member, as its peers see it.</summary>
+/// <summary>Handles the messages and requests that peers send to this member.</summary>
 internal sealed class PeerMember(
     ulong clusterId,
     NodeId id,
@@ -39,8 +39,8 @@ internal sealed class PeerMember(
 
     public IReadOnlyList<ClusterMember> Members => store.Members.Members;
 
-    /// <summary>To be called once, before anything is asked: the parts that answer need the network that this is a
-    /// part of.</summary>
+    /// <summary>Call this once, before any request arrives. The services cannot be passed to the constructor, because
+    /// they depend on the transport, which depends on this object.</summary>
     public void AnswerBy(PeerServices services) => _services = services;
 
     public bool IsRemoved(NodeId member) => store.Members.IsRemoved(member.Value);
@@ -52,7 +52,7 @@ internal sealed class PeerMember(
         if (message.Type != MessageType.Snapshot)
             return inbox.TryPostMessage(ReplicaEvent.Received(message));
 
-        // Once it is in the log there is no way back, so what came is looked at first.
+        // Check the snapshot first: once it is recorded in the WAL, it cannot be undone.
         try
         {
             v2Keys.RequireNone(
@@ -131,7 +131,7 @@ internal sealed class PeerMember(
         }
     }
 
-    // Asked of what another member wants logged: no check of a client stands before that.
+    // Validates proposals forwarded by a peer, which bypass this member's checks on client requests.
     private static bool CanBeLogged(ReadOnlySpan<Entry> entries)
     {
         foreach (ref readonly Entry entry in entries)
@@ -141,7 +141,7 @@ internal sealed class PeerMember(
                 EntryType.Normal => ForwardedEntries.HoldsRequest(entry.Data.Span),
                 EntryType.ConfChange => ConfChangeCodec.TryDecode(entry.Data, out ConfChange? change)
                     && ForwardedEntries.HoldsMember((MemberChange)change.Type, change.Context.Span),
-                _ => false, // of a kind that no member proposes
+                _ => false, // no member proposes other entry types
             };
             if (!isSound)
                 return false;
@@ -151,7 +151,7 @@ internal sealed class PeerMember(
     }
 }
 
-/// <summary>The parts of a node that peers ask for beside Raft.</summary>
+/// <summary>The node components that serve non-Raft requests from peers.</summary>
 internal sealed record PeerServices(
     INodeHealth Health,
     Gate Gate,

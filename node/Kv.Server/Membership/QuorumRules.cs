@@ -2,25 +2,25 @@ using Kv.Store;
 
 namespace Kv.Server.Membership;
 
-/// <summary>Whether a change of the membership would leave a quorum that can work: etcd's rules of strict
-/// reconfiguration (membership.RaftCluster, IsReadyToAddVotingMember and those beside it).</summary>
+/// <summary>Checks that a membership change leaves a working quorum. These are etcd's strict reconfiguration rules
+/// (IsReadyToAddVotingMember and related methods of membership.RaftCluster).</summary>
 internal static class QuorumRules
 {
-    /// <summary>Whether enough voters have started for one more, which has not.</summary>
+    /// <summary>Whether the started voters still form a quorum after an unstarted voter is added.</summary>
     public static bool AllowAdding(IEnumerable<ClusterMember> members)
     {
         (int voters, int started) = Count(members);
 
-        // The way from one member to two: the quorum is two then, and the new one must come up.
+        // Growing from one member to two is always allowed, although there is no quorum until the new member starts.
         return (voters == 1 && started == 1) || started >= Quorum(voters + 1);
     }
 
-    /// <summary>Whether so many connected voters of all are a quorum even with one more, who is not there yet; asked
-    /// for a learner too, which is to be a voter. One that has yet to start may be missing, as may one that is
-    /// down. (As etcd 3.5.30 answers; the first releases of 3.5 wanted all to be connected.)</summary>
+    /// <summary>Whether the connected voters still form a quorum after one more voter is added. This also applies to
+    /// adding a learner, which will become a voter. Some voters may be down or unstarted. That matches etcd 3.5.30;
+    /// early 3.5 releases required all voters to be connected.</summary>
     public static bool AllowGrowing(int voters, int connected) => voters == 1 || connected >= Quorum(voters + 1);
 
-    /// <summary>Whether enough voters have started for a learner, which has too, to become one.</summary>
+    /// <summary>Whether the started voters form a quorum after a running learner is promoted.</summary>
     public static bool AllowPromoting(IEnumerable<ClusterMember> members)
     {
         (int voters, int started) = Count(members);
@@ -33,7 +33,7 @@ internal static class QuorumRules
         return voters > 0 && started >= Quorum(voters);
     }
 
-    /// <summary>Whether the connected voters are still a quorum when one of them has gone.</summary>
+    /// <summary>Whether the connected voters still form a quorum after one of them is removed.</summary>
     public static bool AllowLosing(int voters, int connected) => connected - 1 >= 1 + ((voters - 1) / 2);
 
     private static int Quorum(int voters) => (voters / 2) + 1;

@@ -8,8 +8,8 @@ using Kv.Store;
 
 namespace Kv.Server.Membership;
 
-/// <summary>Proposes changes of the membership. All checks that depend on this member stand here, before the proposal:
-/// its flags, its connections, how far a learner is. What is committed is applied by every member alike
+/// <summary>Proposes membership changes. Checks that depend on local state (flags, connections, learner progress) run
+/// here, before the proposal. Every member then applies a committed change in the same way
 /// (<see cref="MembershipRules"/>).</summary>
 internal sealed class Reconfiguration(
     ulong self,
@@ -26,13 +26,14 @@ internal sealed class Reconfiguration(
     private const int Unfit = 412;
     private const int Failed = 500;
 
-    // A learner may be this much behind, in entries, and be called in sync.
+    // A learner is in sync once it has replicated this fraction of the leader's entries.
     private const double ReadyShare = 0.9;
 
-    // For how long connections must have held before a cluster counts as healthy.
+    // How long peer connections must have been up for the cluster to count as healthy.
     private static readonly TimeSpan Health = TimeSpan.FromSeconds(5);
 
-    /// <summary>Adds a member that is to start then. Throws with etcd's status if that must not be.</summary>
+    /// <summary>Adds a member that has not started yet. Throws with etcd's status if the change is not allowed.
+    /// </summary>
     public async Task AddAsync(ClusterMember added)
     {
         MemberChange change = added.IsLearner ? MemberChange.AddLearner : MemberChange.AddVoter;
@@ -62,7 +63,7 @@ internal sealed class Reconfiguration(
         await changes.ProposeAsync(MemberChange.Remove, id, default);
     }
 
-    /// <summary>The member is found at other peer URLs from now on.</summary>
+    /// <summary>Changes a member's peer URLs.</summary>
     public async Task UpdateAsync(ulong id, IReadOnlyList<string> peerUrls)
     {
         var updated = new ClusterMember(
@@ -72,8 +73,9 @@ internal sealed class Reconfiguration(
         await changes.ProposeAsync(MemberChange.Update, id, json);
     }
 
-    /// <summary>Makes a learner a voter; only the leader knows whether it is in sync.</summary>
-    /// <param name="token">Of the client, for the leader to check.</param>
+    /// <summary>Promotes a learner. This runs on the leader, because only the leader knows whether the learner is in
+    /// sync.</summary>
+    /// <param name="token">The client's auth token, forwarded for the leader to check.</param>
     public async Task PromoteAsync(ulong id, string token, CancellationToken cancelled)
     {
         Answered answered = await leader.AskAsync<Answered>(
@@ -84,7 +86,8 @@ internal sealed class Reconfiguration(
             throw ToException(answered.Answer);
     }
 
-    /// <summary>The same if this member leads; what is refused is told as one member tells another.</summary>
+    /// <summary>Promotes a learner if this member is the leader. Errors are returned in the peer protocol's format.
+    /// </summary>
     public async Task<PeerAnswer<IReadOnlyList<ClusterMember>>> PromoteHereAsync(ulong id)
     {
         KvError error = await TryPromoteAsync(id);
@@ -126,7 +129,7 @@ internal sealed class Reconfiguration(
     {
         Require(QuorumRules.AllowRemoving(members.Members, id), KvError.MemberNotEnoughStarted);
 
-        // One that is down is no part of the quorum that there is.
+        // Removing a member that is down cannot break the current quorum.
         if (id != self && !network.IsConnected(new NodeId(id), TimeSpan.Zero))
             return;
         ClusterMember[] voters = [.. Voters()];
@@ -144,7 +147,7 @@ internal sealed class Reconfiguration(
             throw Refusal.ToException(otherwise);
     }
 
-    // Who does not lead any more cannot say, and the next leader is asked.
+    // Maps "not leader" to null, so that the request is retried on the next leader.
     private static Answered? Final(PeerAnswer<IReadOnlyList<ClusterMember>> answer) =>
         answer.Error == KvErrorTable.Text(KvError.NotLeader) ? null : new Answered(answer);
 

@@ -1,12 +1,12 @@
 namespace Kv.Server.Metrics;
 
-/// <summary>Something that can be read as one number.</summary>
+/// <summary>A metric with a single numeric value.</summary>
 public interface IScalar
 {
     double Value { get; }
 }
 
-/// <summary>A number that only grows; cheap enough for every request.</summary>
+/// <summary>A monotonic counter, cheap enough to update on every request.</summary>
 public sealed class Counter : IScalar
 {
     private readonly Stripes _stripes = new(length: 1);
@@ -18,7 +18,8 @@ public sealed class Counter : IScalar
 
     public void Add(long count) => Interlocked.Add(ref _stripes.Mine()[0], count);
 
-    /// <summary>Adds what is counted elsewhere, in a field that one lane owns: read only when somebody asks.</summary>
+    /// <summary>Adds an external count, such as a field owned by one lane. The callback runs only when metrics are
+    /// collected.</summary>
     public void ReadFrom(Func<long> source) => _source = source;
 }
 
@@ -50,6 +51,7 @@ public sealed class Gauge : IScalar
         }
     }
 
-    /// <summary>From here on its value is what this says, read only when somebody asks.</summary>
+    /// <summary>Makes the gauge report the callback's value. The callback runs only when metrics are collected.
+    /// </summary>
     public void ReadFrom(Func<double> source) => _source = source;
 }

@@ -1,6 +1,6 @@
 namespace Kv.Server.Metrics;
 
-/// <summary>The log, the page file and the snapshot files.</summary>
+/// <summary>Metrics for the WAL, the page file and snapshot files.</summary>
 public sealed class DiskMetrics(MetricRegistry registry)
 {
     public Histogram WalSync { get; } = registry.Histogram(

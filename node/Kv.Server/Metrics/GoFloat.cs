@@ -2,10 +2,9 @@ using System.Globalization;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>Numbers as Go writes them when asked for the shortest form, and so as etcd's metrics show them: the fewest
-/// digits that read back as the same number, with an exponent if that is below -4 or at least 6, as in <c>20480</c>,
-/// <c>1.70405436e+08</c>, <c>0.0001</c>, <c>+Inf</c>. (Where it prints whole numbers of other types, such as the counts
-/// of buckets, there is never an exponent.)</summary>
+/// <summary>Formats floats in Go's shortest form, as etcd's metrics do. It uses the fewest digits that round-trip, and
+/// scientific notation if the exponent is below -4 or at least 6: <c>20480</c>, <c>1.70405436e+08</c>, <c>0.0001</c>,
+/// <c>+Inf</c>. Go never uses an exponent for integer types, such as bucket counts.</summary>
 internal static class GoFloat
 {
     private const int ExponentMin = -4;
@@ -20,7 +19,7 @@ internal static class GoFloat
         if (value == 0)
             return "0";
 
-        // 17 digits always suffice; the shortest that reads back comes from "R", in one of two notations.
+        // "R" gives the shortest digits that round-trip (at most 17), in either fixed or scientific notation.
         string text = Math.Abs(value).ToString("R", CultureInfo.InvariantCulture);
         string[] parts = text.Split('E');
         int shift = parts.Length == 2 ? int.Parse(parts[1], CultureInfo.InvariantCulture) : 0;
@@ -32,8 +31,8 @@ internal static class GoFloat
         return (value < 0 ? "-" : "") + Place(digits, exponent);
     }
 
-    /// <param name="digits">Without zeros at either end.</param>
-    /// <param name="exponent">Of ten, for a point after the first digit.</param>
+    /// <param name="digits">The significant digits, without leading or trailing zeros.</param>
+    /// <param name="exponent">The power of ten, with the decimal point after the first digit.</param>
     private static string Place(string digits, int exponent)
     {
         if (exponent is < ExponentMin or >= ExponentEnd)

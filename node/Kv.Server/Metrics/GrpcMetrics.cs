@@ -3,11 +3,11 @@ using Kv.Grpc;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>What the gRPC server counts by itself, shown under the names that Go's servers use. Every method is there
-/// from the start, at 0, so that rates can be computed from the first call on.</summary>
+/// <summary>Exposes the gRPC server's counters under the names that Go servers use. Every method's series exists at
+/// startup with value 0, so rates include the first call.</summary>
 public static class GrpcMetrics
 {
-    /// <summary>Those that say which method it is.</summary>
+    /// <summary>The labels that identify a method.</summary>
     internal static readonly string[] MethodLabels = ["grpc_method", "grpc_service", "grpc_type"];
 
     private static readonly (StatusCode Code, string Name)[] Codes =
@@ -20,7 +20,7 @@ public static class GrpcMetrics
         })),
     ];
 
-    /// <param name="methods">Those of all servers, asked at each reading.</param>
+    /// <param name="methods">Returns the methods of all servers. Called on every scrape.</param>
     public static void AddTo(MetricRegistry registry, Func<IReadOnlyList<GrpcMethod>> methods)
     {
         Add("grpc_server_started_total", "gRPC calls started.", counts => counts.Started);

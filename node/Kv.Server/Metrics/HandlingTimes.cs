@@ -3,7 +3,7 @@ using Kv.Grpc;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>How long each method's calls took, which <c>--metrics=extensive</c> adds.</summary>
+/// <summary>Call latency per gRPC method, enabled by <c>--metrics=extensive</c>.</summary>
 public sealed class HandlingTimes(MetricRegistry registry)
 {
     private readonly HistogramFamily _family = registry.HistogramFamily(

@@ -1,6 +1,6 @@
 namespace Kv.Server.Metrics;
 
-/// <summary>Who asked how we are, and what we said.</summary>
+/// <summary>Metrics for health checks and scrapes.</summary>
 public sealed class HealthMetrics(MetricRegistry registry)
 {
     private readonly ScalarFamily<Gauge> _check = registry.GaugeFamily(

@@ -2,12 +2,12 @@ using System.Diagnostics;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>Counts observations by size, in buckets whose upper bounds double: start, 2 start, 4 start, ... and all the
-/// rest. That all of etcd's histograms but one double is what makes them cheap: which bucket a value falls into can be
-/// read off its binary exponent, without a search and without rounding.
+/// <summary>A histogram optimized for bucket bounds that double: start, 2 * start, 4 * start, ..., +Inf. All but one of
+/// etcd's histograms have such bounds. The bucket index then follows from the value's binary exponent, with no search
+/// or rounding.
 /// <code>
 /// value = m * 2^e, start = s * 2^f, 1 &lt;= m, s &lt; 2:
-///   bucket e - f      if m &lt;= s      (a bound belongs to its bucket)
+///   bucket e - f      if m &lt;= s      (upper bounds are inclusive)
 ///   bucket e - f + 1  if m &gt; s
 /// </code></summary>
 public sealed class Histogram
@@ -28,10 +28,10 @@ public sealed class Histogram
         _bounds = buckets.Bounds;
         _isDoubling = buckets is ExponentialBuckets;
         _startBits = BitConverter.DoubleToInt64Bits(_bounds[0]);
-        _stripes = new Stripes(_bounds.Length + 2); // the buckets, what is above them all, and the sum
+        _stripes = new Stripes(_bounds.Length + 2); // the buckets, +Inf and the sum
     }
 
-    /// <summary>The upper bounds, which belong to their buckets.</summary>
+    /// <summary>The inclusive upper bounds of the buckets.</summary>
     public IReadOnlyList<double> Bounds => _bounds;
 
     public void Observe(double value)
@@ -60,7 +60,7 @@ public sealed class Histogram
     /// <paramref name="startTimestamp"/>.</summary>
     public void ObserveSince(long startTimestamp) => Observe(Stopwatch.GetElapsedTime(startTimestamp));
 
-    /// <summary>What has been observed: how many up to each bound, how many in all, and their sum.</summary>
+    /// <summary>Returns the cumulative bucket counts, the total count and the sum.</summary>
     public HistogramReading Read()
     {
         long[] upTo = new long[_bounds.Length];
@@ -78,7 +78,7 @@ public sealed class Histogram
     private int BucketOf(double value)
     {
         if (!(value > _bounds[0]))
-            return 0; // also what is negative or not a number
+            return 0; // includes negative values and NaN
         if (!_isDoubling)
             return SearchBucketOf(value);
         long bits = BitConverter.DoubleToInt64Bits(value);
@@ -112,7 +112,7 @@ public sealed record ExponentialBuckets(double Start, int Count) : HistogramBuck
         [.. Enumerable.Range(0, Count).Select(index => Start * Math.Pow(2, index))];
 }
 
-/// <summary>Bounds that follow no rule.</summary>
+/// <summary>An explicit list of bounds.</summary>
 public sealed record ListedBuckets(params IReadOnlyList<double> List) : HistogramBuckets
 {
     internal override double[] Bounds { get; } = [.. List];

@@ -3,8 +3,8 @@ using Kv.Replication;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>What calls under way hold, how much they may, and who was refused for it. etcd has no such
-/// families.</summary>
+/// <summary>Load-shedding metrics: resources held by in-flight calls, their limits, and rejections. etcd has no
+/// equivalent.</summary>
 public sealed class LoadMetrics
 {
     private readonly Gauge _calls;
@@ -31,7 +31,7 @@ public sealed class LoadMetrics
             "Calls refused because of overload, by reason.", Refused));
     }
 
-    /// <summary>From where all of it is known; to be called once.</summary>
+    /// <summary>Connects the metrics to their sources. Call this once.</summary>
     public void ReadFrom(CallBudget budget, Proposer proposer)
     {
         _budget = budget;

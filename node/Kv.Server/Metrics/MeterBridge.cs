@@ -3,11 +3,11 @@ using System.Diagnostics.Metrics;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>Shows a registry as instruments of a <see cref="Meter"/>, for whatever listens to those: the OpenTelemetry
-/// SDK and its exporters, or <c>dotnet-counters</c>. Counters and gauges are observable, so that nothing is done until
-/// somebody collects. Of histograms there is no such kind: each observation is handed on, but only while somebody
-/// listens, since an SDK's histogram costs several times more than ours. So it counts from when it is listened to, and
-/// is not there before there was something to observe.</summary>
+/// <summary>Publishes a registry through a <see cref="Meter"/>, for listeners such as the OpenTelemetry SDK or
+/// <c>dotnet-counters</c>. Counters and gauges are observable instruments, which cost nothing until they are collected.
+/// .NET has no observable histogram, so each observation is forwarded. That costs several times more than our own
+/// histogram, so it happens only while a listener is attached. An exported histogram therefore counts from that moment,
+/// and appears only after its first observation.</summary>
 public sealed class MeterBridge : IDisposable
 {
     public const string MeterName = "Kv.Node";

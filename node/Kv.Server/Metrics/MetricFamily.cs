@@ -11,7 +11,7 @@ public enum MetricKind
     Histogram,
 }
 
-/// <summary>A metric's name, and what there is under it.</summary>
+/// <summary>A named metric and all of its series.</summary>
 public abstract class MetricFamily(string name, MetricKind kind, string help)
 {
     public string Name { get; } = name;
@@ -20,11 +20,11 @@ public abstract class MetricFamily(string name, MetricKind kind, string help)
 
     public string Help { get; } = help;
 
-    /// <summary>Shows each series there is to <paramref name="visitor"/>.</summary>
+    /// <summary>Passes each series to <paramref name="visitor"/>.</summary>
     public abstract void Visit(IMetricVisitor visitor);
 }
 
-/// <summary>Sees the series of a family, in the order in which they are written.</summary>
+/// <summary>Receives the series of a family in output order.</summary>
 public interface IMetricVisitor
 {
     void Visit(MetricFamily family, MetricLabels labels, double value);
@@ -32,16 +32,16 @@ public interface IMetricVisitor
     void Visit(MetricFamily family, MetricLabels labels, Histogram histogram);
 }
 
-/// <summary>What tells one series of a family from the others; sorted by name, as Prometheus' own libraries
-/// do.</summary>
+/// <summary>The labels that identify a series within its family, sorted by name as in the Prometheus client libraries.
+/// </summary>
 public sealed record MetricLabels(IReadOnlyList<KeyValuePair<string, string>> Pairs)
 {
     public static MetricLabels None { get; } = new([]);
 
-    /// <summary>As it stands in the text, without braces: <c>a="b",c="d"</c>.</summary>
+    /// <summary>The labels in Prometheus text format, without braces: <c>a="b",c="d"</c>.</summary>
     public string Text { get; } = string.Join(',', Pairs.Select(pair => $"{pair.Key}=\"{Escape(pair.Value)}\""));
 
-    /// <summary>As instruments of a meter have them.</summary>
+    /// <summary>Converts the labels to tags for a Meter instrument.</summary>
     public KeyValuePair<string, object?>[] ToTags() =>
         [.. Pairs.Select(pair => new KeyValuePair<string, object?>(pair.Key, pair.Value))];
 
@@ -58,8 +58,8 @@ public sealed record MetricLabels(IReadOnlyList<KeyValuePair<string, string>> Pa
         new StringBuilder(value).Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\n", "\\n").ToString();
 }
 
-/// <summary>A family whose series are made when they are first asked for and stay. <typeparamref name="T"/> is what
-/// is counted with.</summary>
+/// <summary>A family that creates each series on first use and keeps it. <typeparamref name="T"/> is the series type.
+/// </summary>
 public abstract class StoredFamily<T>(string name, MetricKind kind, string help, IReadOnlyList<string> labelNames)
     : MetricFamily(name, kind, help)
     where T : class
@@ -68,8 +68,8 @@ public abstract class StoredFamily<T>(string name, MetricKind kind, string help,
     private ImmutableSortedDictionary<string, (MetricLabels Labels, T Series)> _series =
         ImmutableSortedDictionary.Create<string, (MetricLabels Labels, T Series)>(StringComparer.Ordinal);
 
-    /// <summary>The series of these label values, in the order of the family's label names. To be kept by whoever
-    /// counts often: this looks it up.</summary>
+    /// <summary>Returns the series for these label values, given in the order of the family's label names. This does a
+    /// lookup, so cache the result on hot paths.</summary>
     public T With(params ReadOnlySpan<string> values)
     {
         Invariant.Require(values.Length == labelNames.Count);
@@ -88,8 +88,8 @@ public abstract class StoredFamily<T>(string name, MetricKind kind, string help,
         }
     }
 
-    /// <summary>Forgets all series: for the kind that names a version or a state, of which there is one at a
-    /// time.</summary>
+    /// <summary>Removes all series. Used for metrics whose label holds the current version or state, which have only
+    /// one series at a time.</summary>
     public void Clear()
     {
         lock (_gate)
@@ -107,7 +107,7 @@ public abstract class StoredFamily<T>(string name, MetricKind kind, string help,
     protected abstract void Visit(IMetricVisitor visitor, MetricLabels labels, T series);
 }
 
-/// <summary>Counters or gauges.</summary>
+/// <summary>A family of counters or gauges.</summary>
 public sealed class ScalarFamily<T>(string name, MetricKind kind, string help, IReadOnlyList<string> labelNames)
     : StoredFamily<T>(name, kind, help, labelNames)
     where T : class, IScalar, new()
@@ -122,13 +122,14 @@ public sealed class HistogramFamily(
     string name, HistogramBuckets buckets, string help, IReadOnlyList<string> labelNames)
     : StoredFamily<Histogram>(name, MetricKind.Histogram, help, labelNames)
 {
-    // Set once, while the node is put together.
+    // Set once, during node startup.
     private Histogram<double>? _instrument;
 
-    /// <summary>Whether anybody listens to the instrument.</summary>
+    /// <summary>Whether the instrument has a listener.</summary>
     internal bool IsHeard => _instrument is { Enabled: true };
 
-    /// <summary>Makes it an instrument of <paramref name="meter"/>, with its bounds for whoever aggregates.</summary>
+    /// <summary>Publishes this family through <paramref name="meter"/>, with its bucket bounds as advice for
+    /// aggregators.</summary>
     internal void ShowIn(Meter meter) => _instrument = meter.CreateHistogram(
         Name,
         unit: null,
@@ -136,7 +137,7 @@ public sealed class HistogramFamily(
         tags: null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = buckets.Bounds });
 
-    /// <summary>Hands one observation to those who listen. They must be there: see <see cref="IsHeard"/>.</summary>
+    /// <summary>Forwards one observation to the listeners. Call this only if <see cref="IsHeard"/> is true.</summary>
     internal void Tell(double value, KeyValuePair<string, object?>[] tags) => _instrument!.Record(value, tags);
 
     protected override Histogram Make(MetricLabels labels) => new(buckets, this, labels.ToTags());
@@ -145,7 +146,7 @@ public sealed class HistogramFamily(
         visitor.Visit(this, labels, series);
 }
 
-/// <summary>A family whose series are counted elsewhere, and looked at when somebody asks.</summary>
+/// <summary>A family whose series are read from a callback when metrics are collected.</summary>
 public sealed class ReadFamily(
     string name, MetricKind kind, string help, Func<IEnumerable<(MetricLabels Labels, double Value)>> read)
     : MetricFamily(name, kind, help)

@@ -1,12 +1,12 @@
 namespace Kv.Server.Metrics;
 
-/// <summary>All families of one node. Families are made while the node is put together; after that it is only
-/// read.</summary>
+/// <summary>All metric families of one node. They are registered during startup; afterwards the registry is read-only.
+/// </summary>
 public sealed class MetricRegistry
 {
     private readonly SortedDictionary<string, MetricFamily> _families = new(StringComparer.Ordinal);
 
-    /// <summary>In order of their names.</summary>
+    /// <summary>The families, sorted by name.</summary>
     public IReadOnlyCollection<MetricFamily> Families => _families.Values;
 
     public Counter Counter(string name, string help) => CounterFamily(name, help).With();
@@ -19,7 +19,7 @@ public sealed class MetricRegistry
     public ScalarFamily<Gauge> GaugeFamily(string name, string help, params string[] labels) =>
         Add(new ScalarFamily<Gauge>(name, MetricKind.Gauge, help, labels));
 
-    /// <summary>A number that grows but that etcd calls a gauge; clients see the type, so we do too.</summary>
+    /// <summary>A counter that is exposed as a gauge, because etcd does so and scrapers see the type.</summary>
     public ScalarFamily<Counter> GrowingGaugeFamily(string name, string help) =>
         Add(new ScalarFamily<Counter>(name, MetricKind.Gauge, help, []));
 

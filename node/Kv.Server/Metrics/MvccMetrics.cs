@@ -1,7 +1,7 @@
 namespace Kv.Server.Metrics;
 
-/// <summary>Keys and their history. Most of these are counted by the store itself; point them there with
-/// <c>ReadFrom</c>.</summary>
+/// <summary>MVCC store metrics. The store keeps most of these counts itself; connect them with <c>ReadFrom</c>.
+/// </summary>
 public sealed class MvccMetrics(MetricRegistry registry)
 {
     public Counter Puts { get; } = registry.Counter("etcd_mvcc_put_total", "Puts applied.");
@@ -42,27 +42,24 @@ public sealed class MvccMetrics(MetricRegistry registry)
     public CompactionMetrics Compaction { get; } = new(registry);
 }
 
-/// <summary>Giving up history.</summary>
+/// <summary>Compaction metrics.</summary>
 public sealed class CompactionMetrics(MetricRegistry registry)
 {
     public Counter Keys { get; } = registry.Counter(
         "etcd_debugging_mvcc_db_compaction_keys_total", "Key revisions deleted by compaction.");
 
-    /// <summary>In seconds since 1970.</summary>
+    /// <summary>Unix time, in seconds.</summary>
     public Gauge Last { get; } = registry.Gauge(
         "etcd_debugging_mvcc_db_compaction_last", "Unix time at which the last compaction finished.");
 
-    /// <summary>In milliseconds.</summary>
     public Histogram Pause { get; } = registry.Histogram(
         "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds", Buckets.CompactionPause,
         "Time for which each compaction batch blocked writes.");
 
-    /// <summary>In milliseconds.</summary>
     public Histogram Total { get; } = registry.Histogram(
         "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds", Buckets.CompactionTotal,
         "Total duration of each compaction.");
 
-    /// <summary>In milliseconds.</summary>
     public Histogram IndexPause { get; } = registry.Histogram(
         "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds", Buckets.IndexPause,
         "Time for which index compaction blocked writes.");

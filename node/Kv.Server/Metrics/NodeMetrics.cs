@@ -2,14 +2,14 @@ using Kv.Grpc;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>All metrics of a node, by who counts them. Names, types, labels and buckets are etcd's; what each is for a
-/// lone member stands in docs/monitoring.md.</summary>
+/// <summary>All metrics of a node, grouped by component. Names, types, labels and buckets match etcd's. See
+/// docs/monitoring.md for their meaning on a single member.</summary>
 public sealed class NodeMetrics : IDisposable
 {
     private readonly MeterBridge _bridge;
 
-    /// <param name="methods">What the gRPC servers serve, asked at each reading.</param>
-    /// <param name="isExtensive">Whether every call is timed, by method.</param>
+    /// <param name="methods">Returns the methods of the gRPC servers. Called on every scrape.</param>
+    /// <param name="isExtensive">Whether to record call latency per method.</param>
     public NodeMetrics(Func<IReadOnlyList<GrpcMethod>> methods, bool isExtensive = false)
     {
         Server = new ServerMetrics(Registry);
@@ -47,7 +47,7 @@ public sealed class NodeMetrics : IDisposable
 
     public PeerMetrics Peers { get; }
 
-    /// <summary>Only if metrics are extensive.</summary>
+    /// <summary>Null unless <c>--metrics=extensive</c> is set.</summary>
     public HandlingTimes? Handling { get; }
 
     public void Dispose() => _bridge.Dispose();

@@ -1,6 +1,6 @@
 namespace Kv.Server.Metrics;
 
-/// <summary>The traffic with the other members. A series is there once it has something to tell of.</summary>
+/// <summary>Peer traffic metrics. Each series appears when it is first updated.</summary>
 public sealed class PeerMetrics(MetricRegistry registry)
 {
     private const string From = "From";
@@ -36,9 +36,9 @@ public sealed class PeerMetrics(MetricRegistry registry)
     public SnapshotMetrics SnapshotsReceived { get; } = new(registry, "receive", From);
 }
 
-/// <summary>Snapshots on their way from member to member, in one direction.</summary>
-/// <param name="direction">In the names: <c>send</c> or <c>receive</c>.</param>
-/// <param name="label">Names the other member.</param>
+/// <summary>Metrics for snapshot transfers between members, in one direction.</summary>
+/// <param name="direction">Part of the metric names: <c>send</c> or <c>receive</c>.</param>
+/// <param name="label">The label that identifies the peer.</param>
 public sealed class SnapshotMetrics(MetricRegistry registry, string direction, string label)
 {
     public ScalarFamily<Gauge> InFlight { get; } = registry.GaugeFamily(

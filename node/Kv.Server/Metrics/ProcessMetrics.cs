@@ -3,8 +3,8 @@ using System.Globalization;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>The process as the kernel sees it, under the names that Go's and others' servers use; and, instead of the
-/// runtime of Go, ours: to report a heap of Go's would be a lie. Read when somebody asks.</summary>
+/// <summary>The standard Prometheus process metrics, and .NET runtime metrics. Go runtime metrics are not imitated,
+/// because they would be misleading. Values are read on each scrape.</summary>
 public static class ProcessMetrics
 {
     private const string Descriptors = "/proc/self/fd";
@@ -70,7 +70,8 @@ public static class ProcessMetrics
     private static double OpenDescriptors() =>
         Directory.Exists(Descriptors) ? Directory.EnumerateFileSystemEntries(Descriptors).Count() : 0;
 
-    /// <summary>The soft limit in a table of which a row is <c>Max open files   1024   4096   files</c>.</summary>
+    /// <summary>Reads a soft limit from /proc/self/limits, whose rows look like <c>Max open files 1024 4096 files</c>.
+    /// </summary>
     private static double Limit(string name)
     {
         foreach (string line in Lines(Limits))
@@ -84,7 +85,8 @@ public static class ProcessMetrics
         return 0;
     }
 
-    /// <summary>From pairs of lines of which the first has the names and the second the numbers.</summary>
+    /// <summary>Reads a counter from /proc/self/net/netstat, where a line of names is followed by a line of values.
+    /// </summary>
     private static double NetworkBytes(string name)
     {
         string[] rows = [.. Lines(Network).Where(line => line.StartsWith("IpExt:", StringComparison.Ordinal))];

@@ -4,16 +4,15 @@ using System.Text;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>Writes a registry as Prometheus reads it.
+/// <summary>Writes a registry in the Prometheus text format. Families with no series are omitted.
 /// <code>
 /// # HELP etcd_mvcc_put_total ...
 /// # TYPE etcd_mvcc_put_total counter
 /// etcd_mvcc_put_total 2
-/// </code>
-/// Families without a series are left out.</summary>
+/// </code></summary>
 public sealed class PrometheusText : IMetricVisitor
 {
-    /// <summary>What etcd 3.7 answers to a plain request.</summary>
+    /// <summary>The content type that etcd 3.7 returns by default.</summary>
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
 
     private readonly ArrayBufferWriter<byte> _output = new(64 * 1024);

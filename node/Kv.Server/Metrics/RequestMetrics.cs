@@ -2,11 +2,11 @@ using System.Collections.Concurrent;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>What happens to requests of clients.</summary>
+/// <summary>Client request metrics.</summary>
 public sealed class RequestMetrics
 {
-    /// <summary>A client may call itself anything: beyond these, all count as one, so that nobody can fill our
-    /// memory or Prometheus'.</summary>
+    /// <summary>Clients can report any version string. Versions beyond this limit share one series, so a client cannot
+    /// exhaust the node's or Prometheus's memory.</summary>
     private const int ClientVersionsMax = 32;
 
     private readonly HistogramFamily _apply;
@@ -14,7 +14,7 @@ public sealed class RequestMetrics
     private readonly ScalarFamily<Counter> _requests;
     private readonly ConcurrentDictionary<(bool IsStream, string Version), Counter> _byVersion = new();
 
-    // Nearly all calls are of clients of one version.
+    // Caches the last lookup, because nearly all calls report the same client version.
     private volatile KnownClient? _lastUnary;
 
     public RequestMetrics(MetricRegistry registry)
@@ -37,19 +37,21 @@ public sealed class RequestMetrics
 
     public OutcomeHistogram Range { get; }
 
-    /// <summary>By API (<c>watch</c>, <c>lease-keepalive</c>) and type (<c>receive</c>, <c>send</c>).</summary>
+    /// <summary>Labelled by API (<c>watch</c>, <c>lease-keepalive</c>) and type (<c>receive</c>, <c>send</c>).
+    /// </summary>
     public ScalarFamily<Counter> StreamFailures { get; }
 
-    /// <param name="operation">As the field of the entry: <c>Put</c>, <c>Txn</c>. To be kept: this looks it
-    /// up.</param>
+    /// <summary>Returns the apply latency histogram of an operation. Cache the result.</summary>
+    /// <param name="operation">The entry's field name, such as <c>Put</c> or <c>Txn</c>.</param>
     public OutcomeHistogram ApplyOf(string operation) =>
         new(outcome => _apply.With("v3", operation, outcome));
 
-    /// <param name="type">The method: <c>Put</c>, <c>Range</c>. To be kept: this looks it up.</param>
+    /// <summary>Returns the request latency histogram of a method. Cache the result.</summary>
+    /// <param name="type">The method, such as <c>Put</c> or <c>Range</c>.</param>
     public OutcomeHistogram RequestOf(string type) =>
         new(outcome => _request.With(type, outcome));
 
-    /// <summary>Counts a request of a client that called itself <paramref name="version"/>, if anything.</summary>
+    /// <summary>Counts a request under the <paramref name="version"/> that the client reported, if any.</summary>
     public void CountClient(bool isStream, string? version)
     {
         version ??= "unknown";
@@ -76,9 +78,9 @@ public sealed class RequestMetrics
     private sealed record KnownClient(string Version, Counter Requests);
 }
 
-/// <summary>How long something took, apart for what came of it. A series is there once it has something to
-/// show.</summary>
-/// <param name="make">Finds or makes the series for the label value <c>true</c> or <c>false</c>.</param>
+/// <summary>A pair of latency histograms, for successes and for failures. Each series appears on its first observation.
+/// </summary>
+/// <param name="make">Gets or creates the series for the label value <c>true</c> or <c>false</c>.</param>
 public sealed class OutcomeHistogram(Func<string, Histogram> make)
 {
     private Histogram? _succeeded;

@@ -2,7 +2,7 @@ using Kv.Server.Configuration;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>The member and its place in the cluster.</summary>
+/// <summary>Metrics for this member's identity and its state in the cluster.</summary>
 public sealed class ServerMetrics
 {
     private readonly ScalarFamily<Gauge> _id;
@@ -42,7 +42,7 @@ public sealed class ServerMetrics
 
     public Gauge SnapshotsBeingApplied { get; }
 
-    /// <param name="id">In hexadecimal.</param>
+    /// <param name="id">The member ID, in hexadecimal.</param>
     public void SetId(string id) => _id.With(id).Set(1);
 
     /// <param name="version">Major and minor: <c>3.7</c>.</param>
@@ -58,12 +58,12 @@ public sealed class ServerMetrics
             _features.With(gate.Name, gate.Stage).Set(gate.IsOn);
     }
 
-    /// <param name="memberId">In hexadecimal.</param>
-    /// <param name="alarm">As in the API: <c>NOSPACE</c>, <c>CORRUPT</c>.</param>
+    /// <param name="memberId">The member ID, in hexadecimal.</param>
+    /// <param name="alarm">The alarm's API name: <c>NOSPACE</c> or <c>CORRUPT</c>.</param>
     public void SetAlarm(string memberId, string alarm, bool isRaised) => _alarms.With(memberId, alarm).Set(isRaised);
 }
 
-/// <summary>Leader, follower, learner.</summary>
+/// <summary>Metrics for this member's Raft role.</summary>
 public sealed class RoleMetrics(MetricRegistry registry)
 {
     public Gauge HasLeader { get; } = registry.Gauge(
@@ -87,12 +87,11 @@ public sealed class RoleMetrics(MetricRegistry registry)
     public Counter Promotions { get; } = registry.Counter(
         "etcd_server_learner_promote_successes", "Learners promoted while this member was the leader.");
 
-    /// <summary>By reason.</summary>
     public ScalarFamily<Counter> PromotionFailures { get; } = registry.CounterFamily(
         "etcd_server_learner_promote_failures", "Promotions refused while this member was the leader.", "Reason");
 }
 
-/// <summary>Proposals and reads on their way through the log.</summary>
+/// <summary>Metrics for proposals and ReadIndex requests.</summary>
 public sealed class ProposalMetrics(MetricRegistry registry)
 {
     public Gauge Committed { get; } = registry.Gauge(
@@ -104,8 +103,8 @@ public sealed class ProposalMetrics(MetricRegistry registry)
     public Gauge Pending { get; } = registry.Gauge(
         "etcd_server_proposals_pending", "Proposals waiting to be applied.");
 
-    /// <summary>Proposals made, and those of them whose outcome is known: what lies between is pending. Two counters
-    /// cost less than a number that goes up and down.</summary>
+    /// <summary>The number of pending proposals is Begun minus Ended. Two counters are cheaper to update than one
+    /// gauge.</summary>
     public Counter Begun { get; } = new();
 
     public Counter Ended { get; } = new();

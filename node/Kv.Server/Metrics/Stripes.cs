@@ -2,8 +2,9 @@ using System.Numerics;
 
 namespace Kv.Server.Metrics;
 
-/// <summary>Numbers that many threads add to and few read: each processor has a copy on cache lines of its own, and
-/// a reader adds the copies up. So an addition is one uncontended interlocked instruction, some 5 ns.</summary>
+/// <summary>Striped counters, for values that many threads update and few read. Each processor updates a copy on
+/// separate cache lines, and a reader sums the copies. An update is one uncontended interlocked instruction, about 5
+/// ns.</summary>
 internal sealed class Stripes
 {
     private const int CopiesMax = 8;
@@ -17,12 +18,12 @@ internal sealed class Stripes
 
     public Stripes(int length)
     {
-        // One line more than is used keeps neighbours apart wherever the array begins.
+        // One cache line of padding prevents false sharing regardless of the array's alignment.
         _copyLength = (((length - 1) / LongsPerCacheLine) + 2) * LongsPerCacheLine;
         _cells = new long[Copies * _copyLength];
     }
 
-    /// <summary>The copy of the processor that runs this.</summary>
+    /// <summary>The current processor's copy.</summary>
     public Span<long> Mine() =>
         _cells.AsSpan((Thread.GetCurrentProcessorId() & (Copies - 1)) * _copyLength, _copyLength);
 

@@ -1,6 +1,6 @@
 namespace Kv.Server.Metrics;
 
-/// <summary>Watchers and what is sent to them.</summary>
+/// <summary>Metrics for watchers and their events.</summary>
 public sealed class WatchMetrics(MetricRegistry registry)
 {
     private const string SendLoop = "etcd_debugging_server_watch_send_loop_";
@@ -32,7 +32,7 @@ public sealed class WatchMetrics(MetricRegistry registry)
         $"{SendLoop}progress_duration_seconds", Buckets.Disk, "Time taken to send progress notifications.");
 }
 
-/// <summary>Leases.</summary>
+/// <summary>Lease metrics.</summary>
 public sealed class LeaseMetrics(MetricRegistry registry)
 {
     public Counter Granted { get; } = registry.Counter("etcd_debugging_lease_granted_total", "Leases granted.");
@@ -43,7 +43,6 @@ public sealed class LeaseMetrics(MetricRegistry registry)
 
     public Counter Expired { get; } = registry.Counter("etcd_debugging_server_lease_expired_total", "Leases expired.");
 
-    /// <summary>In seconds.</summary>
     public Histogram TimeToLive { get; } = registry.Histogram(
         "etcd_debugging_lease_ttl_total", Buckets.TimeToLive, "TTLs of granted leases, in seconds.");
 }

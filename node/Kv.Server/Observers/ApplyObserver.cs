@@ -9,9 +9,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Times each entry that is applied, tells of slow ones, and notices what they do to leases, alarms and the
-/// cluster's version. Entries are applied one after the other, so the end of one is the beginning of the next: that
-/// costs one look at the clock for each. The apply lane's.</summary>
+/// <summary>Times each applied entry, logs slow ones, and records changes to leases, alarms and the cluster version.
+/// Entries are applied back to back, so one clock read marks both the end of an entry and the start of the next. Used
+/// only by the apply lane.</summary>
 internal sealed class ApplyObserver : IApplyObserver
 {
     private const int FirstFields = 16;
@@ -50,7 +50,7 @@ internal sealed class ApplyObserver : IApplyObserver
         TimeSpan took = Stopwatch.GetElapsedTime(start, now);
         int field = LoggedRequest.FieldOf(entry);
 
-        // As in etcd: that somebody else has compacted further is no failure.
+        // As in etcd, a "compacted" error does not count as a failure.
         HistogramOf(field).Observe(took, error is KvError.None or KvError.Compacted);
         if (took > _slow)
             TellSlow(entry, took, error, reply);

@@ -13,8 +13,8 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Server.Observers;
 
-/// <summary>What etcd does around every call: counts it by the version that the client says it has, turns away who
-/// wants a leader while there is none, and tells of unary calls that took long. Any thread's.</summary>
+/// <summary>The equivalent of etcd's gRPC interceptors. It counts calls by client version, rejects require-leader calls
+/// while there is no leader, and logs slow unary calls. Thread-safe.</summary>
 internal sealed class CallObserver(
     RequestMetrics metrics,
     ReplicaView view,
@@ -64,7 +64,7 @@ internal sealed class CallObserver(
     private static bool WantsLeader(GrpcCall call) =>
         call.TryGetHeader(LeaderHeader, out StringValues wish) && wish[0] == "true";
 
-    // Headers come as Latin-1, in which every byte is a letter.
+    // Headers are decoded as Latin-1, one character per byte, so the original bytes can be recovered.
     private static bool TryReadUtf8(string? header, out string? text)
     {
         text = header;

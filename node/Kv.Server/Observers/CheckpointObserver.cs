@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Times the saving of snapshot markers, and tells of the shortening of the log.</summary>
-/// <param name="entriesMax">Entries applied between two snapshots.</param>
+/// <summary>Times the saving of snapshot markers and logs Raft log compactions.</summary>
+/// <param name="entriesMax">The number of entries applied between two snapshots.</param>
 internal sealed class CheckpointObserver(Observation observation, ulong memberId, long entriesMax)
     : ICheckpointObserver
 {

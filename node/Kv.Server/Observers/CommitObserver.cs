@@ -4,7 +4,7 @@ using Kv.Storage.Pages;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Times the commits of the page file and their parts. The commit lane's.</summary>
+/// <summary>Times page file commits and their phases. Used only by the commit lane.</summary>
 internal sealed class CommitObserver(DiskMetrics metrics) : ICommitObserver
 {
     private long _start;

@@ -7,7 +7,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Times compactions and their steps, and tells of each that is done. The compaction lane's.</summary>
+/// <summary>Times compactions and their steps, and logs each finished compaction. Used only by the compaction lane.
+/// </summary>
 internal sealed class CompactionObserver(
     CompactionMetrics metrics, Backend backend, TimeProvider time, ILogger log) : ICompactionObserver
 {

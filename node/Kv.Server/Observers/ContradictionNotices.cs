@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Counts and tells what other members say that cannot be true beside what this one holds. It may be found
-/// with each heartbeat, so there is a line a minute of each kind. One thread's.</summary>
+/// <summary>Counts and logs peer messages that contradict this member's Raft state. They can repeat with every
+/// heartbeat, so each kind is logged at most once a minute. Not thread-safe.</summary>
 internal sealed class ContradictionNotices(Observation observation, TimeProvider time)
 {
     private static readonly TimeSpan Silence = TimeSpan.FromMinutes(1);

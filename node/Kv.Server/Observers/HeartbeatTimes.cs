@@ -6,9 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;
 
-/// <summary>The network, and beside it a look at whether this member, while it leads, sends its heartbeats in time.
-/// When it does not, something keeps it from its work, and the others may take it for dead. As in etcd, two intervals
-/// are in time.</summary>
+/// <summary>Wraps the network to detect when this leader sends heartbeats late. That means it is overloaded or blocked,
+/// and followers may start an election. As in etcd, a heartbeat is late after two heartbeat intervals.</summary>
 internal sealed class HeartbeatTimes(
     INetwork network, TimeSpan interval, RoleMetrics metrics, TimeProvider time, ILogger log) : INetwork
 {
@@ -29,7 +28,7 @@ internal sealed class HeartbeatTimes(
 
     private void Look(Message heartbeat)
     {
-        // Of an earlier time in office there is nothing to make up for.
+        // Gaps between heartbeats of different terms do not count.
         if (heartbeat.Term != _term)
             _last.Clear();
         _term = heartbeat.Term;

@@ -6,9 +6,9 @@ using Kv.Store;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Streams whose clients want a member that has a leader (kube-apiserver's watches are such): without one they
-/// are ended, so that the client finds another member. Not at once, as in etcd, since to begin a stream anew costs much
-/// more than to wait for an election.</summary>
+/// <summary>Closes require-leader streams, such as kube-apiserver's watches, when there is no leader, so that their
+/// clients switch to another member. Like etcd, it waits a few election timeouts first, because reopening streams costs
+/// much more than waiting for an election.</summary>
 internal sealed class LeaderStreams(ReplicaView view, TimeProvider time, TimeSpan electionTimeout)
 {
     private const int LooksWithoutLeaderMax = 3;
@@ -23,7 +23,7 @@ internal sealed class LeaderStreams(ReplicaView view, TimeProvider time, TimeSpa
             _streams.Add(stream);
     }
 
-    /// <summary>Once it is back the stream is left alone.</summary>
+    /// <summary>After this returns, the stream is no longer accessed.</summary>
     public void Remove(GrpcCall stream)
     {
         lock (_gate)
@@ -45,7 +45,7 @@ internal sealed class LeaderStreams(ReplicaView view, TimeProvider time, TimeSpa
         }
         catch (OperationCanceledException)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 

@@ -6,10 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Counts and times what the write-ahead log does to its disk. The log lane's.</summary>
+/// <summary>Counts and times WAL writes and syncs. Used only by the log lane.</summary>
 internal sealed class LogObserver(DiskMetrics metrics, ILogger log) : ILogObserver
 {
-    // As in etcd, which has no flag for it.
+    // etcd uses the same fixed threshold.
     private static readonly TimeSpan SlowSync = TimeSpan.FromSeconds(1);
 
     private long _start;

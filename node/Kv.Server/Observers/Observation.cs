@@ -3,5 +3,5 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Where a node tells what it does.</summary>
+/// <summary>A node's metrics and logger.</summary>
 internal sealed record Observation(NodeMetrics Metrics, ILogger Log);

@@ -5,8 +5,8 @@ using Kv.Server.Peers;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Counts what happens between this member and the others. Only those that it was told of: ids come from the
-/// network, and a stranger must not be able to make series without end.</summary>
+/// <summary>Records peer traffic metrics, for known peers only. Member IDs arrive from the network, so an unknown
+/// sender could otherwise create unlimited series.</summary>
 internal sealed class PeerObserver(NodeId self, PeerMetrics metrics) : IPeerObserver
 {
     private readonly string _self = self.ToString();
@@ -49,8 +49,8 @@ internal sealed class PeerObserver(NodeId self, PeerMetrics metrics) : IPeerObse
 
     private PeerSeries? Find(NodeId peer) => _peers.TryGetValue(peer, out PeerSeries? known) ? known : null;
 
-    /// <summary>What is counted of one member. A series comes to be when it is first counted, and what is counted often
-    /// is looked up once.</summary>
+    /// <summary>The metrics of one peer. Each series is created on first use, and the frequently updated ones are
+    /// cached.</summary>
     private sealed class PeerSeries(string self, string peer, PeerMetrics metrics)
     {
         private Counter? _sentBytes;

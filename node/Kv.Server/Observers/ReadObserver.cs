@@ -7,14 +7,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Counts and times requests that only read, and tells of slow ones. They are timed from where the call began
-/// to where the answer is ready to be sent; sending it is the client's time. Any thread's.</summary>
+/// <summary>Counts and times read-only requests and logs slow ones. Timing runs from the start of the call until the
+/// response is ready. Sending is excluded, because it depends on the client's speed. Thread-safe.</summary>
 internal sealed class ReadObserver(NodeMetrics metrics, TimeSpan slow, ILogger log)
 {
     private readonly OutcomeHistogram _ranges = metrics.Requests.RequestOf("Range");
     private readonly OutcomeHistogram _txns = metrics.Requests.RequestOf("ReadonlyTxn");
 
-    /// <summary>A range was read.</summary>
     public void OnRange(GrpcCall call, KvError error, long replyBytes)
     {
         metrics.Mvcc.Ranges.Increment();
@@ -25,11 +24,12 @@ internal sealed class ReadObserver(NodeMetrics metrics, TimeSpan slow, ILogger l
             TellSlow(call, took, "read-only range ", $"size:{Text(replyBytes)}", error);
     }
 
-    /// <summary>A range was read that is answered message by message, which takes as long as the client does.</summary>
+    /// <summary>Counts a streamed range. It is not timed, because its duration depends on the client's speed.
+    /// </summary>
     public void OnRangeStream() => metrics.Mvcc.Ranges.Increment();
 
-    /// <summary>A transaction that only reads was answered.</summary>
-    /// <param name="ranges">The reads it took, comparisons included.</param>
+    /// <summary>Records a read-only transaction.</summary>
+    /// <param name="ranges">The number of reads, including comparisons.</param>
     public void OnTxn(GrpcCall call, KvError error, int ranges)
     {
         metrics.Mvcc.Ranges.Add(ranges);

@@ -6,8 +6,8 @@ using Kv.Store;
 
 namespace Kv.Server.Observers;
 
-/// <summary>What etcd calls the requests of the log, in metrics and in log lines: by the fields of InternalRaftRequest
-/// that hold them.</summary>
+/// <summary>The request names that etcd uses in metrics and log lines. They come from the fields of
+/// InternalRaftRequest.</summary>
 internal static class RequestNames
 {
     private const string Unknown = "Unknown";
@@ -17,17 +17,17 @@ internal static class RequestNames
             .Where(field => field.FieldType == FieldType.Message)
             .ToFrozenDictionary(field => field.FieldNumber);
 
-    /// <summary><c>Put</c>, <c>LeaseGrant</c>.</summary>
+    /// <summary>The PascalCase name, such as <c>Put</c> or <c>LeaseGrant</c>.</summary>
     public static string Of(int field) => Fields.TryGetValue(field, out FieldDescriptor? found)
         ? found.PropertyName
         : Unknown;
 
-    /// <summary><c>put</c>, <c>lease_grant</c>.</summary>
+    /// <summary>The protobuf field name, such as <c>put</c> or <c>lease_grant</c>.</summary>
     public static string FieldOf(int field) => Fields.TryGetValue(field, out FieldDescriptor? found)
         ? found.Name
         : Unknown;
 
-    /// <summary>A request as log lines show it: what and how large, but neither keys nor values.</summary>
+    /// <summary>Describes a request's type and size for a log line, without keys or values.</summary>
     public static string Describe(ReadOnlySpan<byte> entry)
     {
         if (!LoggedRequest.TryParse(entry, out LoggedRequest request)

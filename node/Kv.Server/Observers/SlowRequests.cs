@@ -6,14 +6,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;
 
-/// <summary>The lines about what took too long, with etcd's texts and field names; some of these have spaces, which no
-/// parameter of a <c>LoggerMessage</c> can.</summary>
+/// <summary>Logs slow requests with etcd's texts and field names. It cannot use <c>LoggerMessage</c>, because some
+/// field names contain spaces.</summary>
 internal static class SlowRequests
 {
     private static readonly EventId Apply = new(0, "SlowApply");
     private static readonly EventId Unary = new(0, "SlowRequest");
 
-    /// <param name="prefix">What kind of request it is, if it did not come through the log.</param>
+    /// <param name="prefix">The request type, for requests that bypass the Raft log.</param>
     public static void TellApply(
         ILogger log,
         TimeSpan took,
@@ -44,7 +44,7 @@ internal static class SlowRequests
         Warn(log, Unary, "request stats", fields);
     }
 
-    // Go leaves out of which kind it is.
+    // Strips the "ipv4:" or similar prefix, which Go does not print.
     private static string Address(string peer) => peer[(peer.IndexOf(':') + 1)..];
 
     [SuppressMessage("Performance", "CA1848", Justification = "A template cannot have fields with such names.")]

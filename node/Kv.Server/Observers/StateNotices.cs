@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Tells what has changed in the state that all members share and operators look at: alarms, and the version
-/// of the cluster. Finds out by comparing with what was there when it last looked. One thread's.</summary>
+/// <summary>Logs changes to alarms and the cluster version, and updates their metrics. It detects changes by comparing
+/// with the previous state. Not thread-safe.</summary>
 internal sealed class StateNotices
 {
     private readonly ServerMetrics _metrics;

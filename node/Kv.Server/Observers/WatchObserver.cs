@@ -4,14 +4,14 @@ using Kv.Store.Watching;
 
 namespace Kv.Server.Observers;
 
-/// <summary>Times what is sent on watch streams: one look at the clock for each response, as the end of one is the
-/// beginning of the next. Any thread's.</summary>
+/// <summary>Times responses on watch streams. One clock read marks both the end of a response and the start of the
+/// next. Thread-safe.</summary>
 internal sealed class WatchObserver(WatchMetrics metrics, RequestMetrics requests)
 {
-    /// <summary>The moment from which to time the next response.</summary>
+    /// <summary>Returns the start timestamp for the next response.</summary>
     public static long Begin() => Stopwatch.GetTimestamp();
 
-    /// <summary>A response was taken by the connection; returns the moment.</summary>
+    /// <summary>Records that the connection accepted a response, and returns the current timestamp.</summary>
     public long OnSent(WatchOutput output, long begunAt)
     {
         long now = Stopwatch.GetTimestamp();
@@ -33,6 +33,6 @@ internal sealed class WatchObserver(WatchMetrics metrics, RequestMetrics request
         return now;
     }
 
-    /// <summary>The client sent what is no request.</summary>
+    /// <summary>The client sent a malformed request.</summary>
     public void OnReceiveFailed() => requests.StreamFailures.With("watch", "receive").Increment();
 }

@@ -2,16 +2,17 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers;
 
-/// <summary>A page file as one read transaction sees it. Disposed of when it is sent, or given up.</summary>
+/// <summary>A point-in-time view of the page file, to be sent to a peer. It is disposed when the transfer completes or
+/// fails.</summary>
 public interface IOutgoingSnapshot : IDisposable
 {
-    /// <summary>The message with what is really in the snapshot: the entry that the page file contains, the
-    /// membership of then, and as data the v2 store's JSON, which etcd up to 3.6 demands.</summary>
+    /// <summary>The Raft message that describes the snapshot: the page file's last applied entry, the membership at
+    /// that entry, and the v2 store JSON that etcd 3.6 and older require.</summary>
     Message Message { get; }
 
     /// <summary>The length of the page file.</summary>
     long Bytes { get; }
 
-    /// <summary>Reads from the page file; returns how much, at least one byte before its end.</summary>
+    /// <summary>Reads from the page file and returns the byte count, which is 0 only at the end of the file.</summary>
     int Read(long offset, Span<byte> destination);
 }

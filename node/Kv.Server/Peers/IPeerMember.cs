@@ -5,74 +5,74 @@ using Kv.Store;
 
 namespace Kv.Server.Peers;
 
-/// <summary>What the peers' side of a node asks of the member it belongs to. Everything here may be called from any
-/// thread, and nothing that does not return a task may wait.</summary>
+/// <summary>The local member, as used by the peer transport and peer server. All members of this interface must be
+/// thread-safe, and the synchronous ones must not block.</summary>
 public interface IPeerMember
 {
     ulong ClusterId { get; }
 
     NodeId Id { get; }
 
-    /// <summary>Its versions. That of the server is told to every peer and decides what they expect of it.</summary>
+    /// <summary>This member's versions. The server version is sent to every peer and determines which features they
+    /// expect.</summary>
     NodeVersions Versions { get; }
 
     /// <summary>All members of the cluster as this one knows them.</summary>
     IReadOnlyList<ClusterMember> Members { get; }
 
-    /// <summary>Whether this was a member and was removed; what it still says does not count.</summary>
+    /// <summary>Whether the member was removed from the cluster. Messages from removed members are rejected.</summary>
     bool IsRemoved(NodeId id);
 
-    /// <summary>Takes a message for Raft; false if it was dropped because too many wait.</summary>
+    /// <summary>Enqueues a message for Raft. Returns false if it was dropped, for example because the queue is full.
+    /// </summary>
     bool Receive(Message message);
 
-    /// <summary>Says that a message to this peer was lost for sure. May come from within
+    /// <summary>Reports that a message to this peer was definitely lost. May be called from within
     /// <see cref="PeerTransport.Send"/>.</summary>
     void ReportUnreachable(NodeId id);
 
-    /// <summary>Says that nothing listens at an address of this peer, though its machine answers. Told with each
-    /// attempt to reach it.</summary>
+    /// <summary>Reports that the peer's host refused a connection, so nothing is listening at that address. Called for
+    /// every refused attempt.</summary>
     void ReportRefused(NodeId id);
 
-    /// <summary>Says how the sending of a snapshot ended.</summary>
+    /// <summary>Reports the result of sending a snapshot.</summary>
     void ReportSnapshot(NodeId id, bool isSuccess);
 
-    /// <summary>A peer says that this member was removed from the cluster for good: it is to stop, as etcd does. Called
-    /// once.</summary>
+    /// <summary>Called once when a peer reports that this member was removed from the cluster. The member must then
+    /// stop, as etcd does.</summary>
     void OnRemoved();
 
-    /// <summary>Makes a learner a voter, asked for by a follower whose client did; returns the members after it.
-    /// Refused with 404 <c>membership: ID not found</c>, 412
-    /// <c>membership: can only promote a learner member</c>, 412
-    /// <c>etcdserver: can only promote a learner member which is in sync with leader</c>, 500 else.</summary>
-    /// <param name="token">Of the client, from the header <c>Authorization</c>; empty if there was none.</param>
+    /// <summary>Handles a learner promotion forwarded by a follower and returns the new member list. Errors: 404
+    /// <c>membership: ID not found</c>, 412 <c>membership: can only promote a learner member</c>, 412 <c>etcdserver:
+    /// can only promote a learner member which is in sync with leader</c>, otherwise 500.</summary>
+    /// <param name="token">The client's token from the <c>Authorization</c> header; empty if there was none.</param>
     ValueTask<PeerAnswer<IReadOnlyList<ClusterMember>>> PromoteAsync(
         NodeId id, string token, CancellationToken cancelled);
 
-    /// <summary>The hash of the key space at a revision. Refused with 400 and the text of the error.</summary>
+    /// <summary>Returns the key hash at a revision. Errors are returned as 400 with the error text.</summary>
     ValueTask<PeerAnswer<PeerHash>> HashAsync(long revision, CancellationToken cancelled);
 
-    /// <summary>Renews a lease, asked for by a follower; returns its time to live in seconds. Refused with 404
-    /// <c>lease not found</c>, 408 <c>waiting for node to catch up its applied index has timed out</c>, 400
-    /// else.</summary>
+    /// <summary>Handles a lease renewal forwarded by a follower and returns the TTL in seconds. Errors: 404 <c>lease
+    /// not found</c>, 408 <c>waiting for node to catch up its applied index has timed out</c>, otherwise 400.
+    /// </summary>
     ValueTask<PeerAnswer<long>> KeepAliveAsync(long lease, CancellationToken cancelled);
 
-    /// <summary>Tells of a lease, asked for by a follower. Refused as <see cref="KeepAliveAsync"/>, and with 500 if
-    /// this member ceased to lead meanwhile.</summary>
+    /// <summary>Handles a TTL query forwarded by a follower. It fails like <see cref="KeepAliveAsync"/>, and also with
+    /// 500 if this member loses leadership during the call.</summary>
     ValueTask<PeerAnswer<LeaseTimeToLiveResponse>> TimeToLiveAsync(
         LeaseTimeToLiveRequest request, CancellationToken cancelled);
 
-    /// <summary>Whether the cluster is being downgraded, by a linearizable read. Refused with 500.</summary>
+    /// <summary>Checks with a linearizable read whether a downgrade is enabled. Errors are returned as 500.</summary>
     ValueTask<PeerAnswer<bool>> IsDowngradeEnabledAsync(CancellationToken cancelled);
 }
 
-/// <summary>What a member answers a peer: a value, or the HTTP status and the text of a refusal in etcd's
-/// words.</summary>
+/// <summary>The result of a peer request: either a value, or an HTTP status with etcd's error text.</summary>
 public readonly record struct PeerAnswer<T>(T? Value, int Status, string Error)
 {
     public bool IsRefused => Error.Length > 0;
 }
 
-/// <summary>Makes them.</summary>
+/// <summary>Factory methods for the results of peer requests.</summary>
 public static class PeerAnswer
 {
     private const int Done = 200;
@@ -82,8 +82,8 @@ public static class PeerAnswer
     public static PeerAnswer<T> Refuse<T>(int status, string error) => new(default, status, error);
 }
 
-/// <summary>What <c>/members/hashkv</c> tells.</summary>
-/// <param name="CurrentRevision">Of the store when it was asked.</param>
-/// <param name="CompactRevision">-1 if it was never compacted.</param>
-/// <param name="HashRevision">Up to which revision the hash goes.</param>
+/// <summary>The response of <c>/members/hashkv</c>.</summary>
+/// <param name="CurrentRevision">The store's revision at the time of the request.</param>
+/// <param name="CompactRevision">-1 if the store was never compacted.</param>
+/// <param name="HashRevision">The last revision that the hash covers.</param>
 public readonly record struct PeerHash(long CurrentRevision, uint Hash, long CompactRevision, long HashRevision);

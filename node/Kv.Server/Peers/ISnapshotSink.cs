@@ -2,22 +2,22 @@ using System.Buffers;
 
 namespace Kv.Server.Peers;
 
-/// <summary>Where the page file of a snapshot goes that a leader sends.</summary>
+/// <summary>Stores the page files of snapshots received from the leader.</summary>
 public interface ISnapshotSink
 {
-    /// <summary>Begins a file for the snapshot up to the entry of this index. Throws <see cref="IOException"/> if it
-    /// cannot.</summary>
+    /// <summary>Creates a file for the snapshot at the given log index. Throws <see cref="IOException"/> on failure.
+    /// </summary>
     IIncomingSnapshot Begin(ulong index);
 }
 
-/// <summary>A page file on its way. Disposing of it before it is kept discards it.</summary>
+/// <summary>A page file that is being received. Disposing it before KeepAsync discards it.</summary>
 public interface IIncomingSnapshot : IAsyncDisposable
 {
-    /// <summary>Appends pieces, which are the caller's again when it returns; it does so when the disk has come near
-    /// enough with what there was before. To be awaited before the next. Throws <see cref="IOException"/> if the disk
-    /// fails, at the latest when the file is to be kept.</summary>
+    /// <summary>Appends data, and waits if the disk has fallen too far behind. Await each call before making the next
+    /// or reusing the buffers. A disk failure throws <see cref="IOException"/>, possibly from a later call or from
+    /// KeepAsync.</summary>
     ValueTask WriteAsync(ReadOnlySequence<byte> pieces);
 
-    /// <summary>All has come: makes it durable under its final name.</summary>
+    /// <summary>Syncs the complete file and gives it its final name.</summary>
     Task KeepAsync();
 }

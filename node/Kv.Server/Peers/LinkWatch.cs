@@ -2,18 +2,18 @@ using System.Collections.Concurrent;
 
 namespace Kv.Server.Peers;
 
-/// <summary>Something that must say, or hear, something from time to time.</summary>
+/// <summary>A peer connection that needs periodic heartbeats or timeout checks.</summary>
 internal interface IWatchedLink
 {
-    /// <summary>A <see cref="LinkWatch.Period"/> has passed. On a thread of the pool; never two at once.</summary>
+    /// <summary>Called once per <see cref="LinkWatch.Period"/> on a pool thread. Calls never overlap.</summary>
     void OnTick();
 }
 
-/// <summary>The one timer of all links. A timer of its own for each read and each write would cost more than the reads
-/// and writes; this one looks who has been stuck for too long.</summary>
+/// <summary>One shared timer that checks all peer connections for timeouts. A timer per read or write would cost more
+/// than the I/O itself.</summary>
 internal sealed class LinkWatch : IDisposable
 {
-    // Ticks in the time after which a silent link is taken for dead: what is found late is found by a ninth late.
+    // Ticks per read timeout. A dead link is therefore detected at most one ninth of the timeout late.
     private const int TicksPerTimeout = 9;
 
     private readonly ConcurrentDictionary<IWatchedLink, bool> _links = new();
@@ -26,8 +26,7 @@ internal sealed class LinkWatch : IDisposable
         _timer = time.CreateTimer(_ => Tick(), null, Period, Period);
     }
 
-    /// <summary>How many ticks pass between two heartbeats of a link: three of them in the time after which it would
-    /// be taken for dead.</summary>
+    /// <summary>Ticks between link heartbeats, which gives three heartbeats per read timeout.</summary>
     public const int HeartbeatTicks = TicksPerTimeout / 3;
 
     public TimeSpan Period { get; }

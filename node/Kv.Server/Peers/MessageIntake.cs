@@ -2,18 +2,18 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers;
 
-/// <summary>Decides which messages of peers reach Raft, on whatever way they came.</summary>
+/// <summary>Filters incoming peer messages before they reach Raft, for both streams and POST requests.</summary>
 internal sealed class MessageIntake(IPeerMember member, IPeerObserver observer)
 {
-    /// <summary>The kinds that members send to each other, as bits by their number. The others are a node's own, or of
-    /// a later version; etcd ignores them, too.</summary>
+    /// <summary>A bit mask of the message types that members exchange. Other types are node-local or from a newer
+    /// version, and etcd ignores them too.</summary>
     private static readonly ulong Known = Enum.GetValues<MessageType>()
         .Where(type => type != MessageType.Snapshot)
         .Aggregate(0UL, (bits, type) => bits | (1UL << (int)type));
 
-    /// <summary>Passes the message on. One that is well addressed but of no use is dropped silently, as Raft would:
-    /// of a kind that is not known, or a snapshot, which is nothing without the page file that follows it where it is
-    /// expected.</summary>
+    /// <summary>Delivers a message to Raft if its sender and recipient are valid. Unknown types are dropped silently,
+    /// as Raft would do. So are snapshot messages, which are only useful on the snapshot endpoint, together with their
+    /// page file.</summary>
     public Admission Admit(Message message)
     {
         Admission admission = Judge(message);
@@ -23,7 +23,8 @@ internal sealed class MessageIntake(IPeerMember member, IPeerObserver observer)
         return admission;
     }
 
-    /// <summary>Whether the message is for this member, and from one that may speak.</summary>
+    /// <summary>Checks that the message is addressed to this member and that its sender has not been removed.
+    /// </summary>
     public Admission Judge(Message message)
     {
         if (member.IsRemoved(message.From))
@@ -42,9 +43,9 @@ internal enum Admission
 {
     Admitted,
 
-    /// <summary>Its sender was removed from the cluster.</summary>
+    /// <summary>The sender was removed from the cluster.</summary>
     FromRemoved,
 
-    /// <summary>It is for another member.</summary>
+    /// <summary>The message is addressed to another member.</summary>
     ForAnother,
 }

@@ -16,18 +16,18 @@ using Leasepb;
 
 namespace Kv.Server.Peers;
 
-/// <summary>Asks other members what <see cref="Inbound.PeerSite"/> answers beside Raft. A member that does not answer,
-/// or not in a way that makes sense, is an <see cref="HttpRequestException"/>; what it refuses is a value.</summary>
-/// <param name="tls">As <see cref="PeerTransportOptions.Tls"/>.</param>
+/// <summary>The client for the non-Raft endpoints of <see cref="Inbound.PeerSite"/>. A missing or malformed response
+/// throws <see cref="HttpRequestException"/>. An error response is returned as a value.</summary>
+/// <param name="tls">See <see cref="PeerTransportOptions.Tls"/>.</param>
 public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthenticationOptions>? tls) : IDisposable
 {
     private const int AnswerBytesMax = 1024 * 1024;
 
     private readonly HttpMessageInvoker _http = new(PeerHttp.CreateSockets(dialTimeout, tls));
 
-    /// <summary>Puts a question to one URL after another until it is answered; null if it is not.</summary>
-    /// <param name="patience">How long to wait at each.</param>
-    /// <param name="ask">Its answer may be null too: then the next is asked.</param>
+    /// <summary>Tries the URLs in order and returns the first result, or null if there is none.</summary>
+    /// <param name="patience">The timeout for each URL.</param>
+    /// <param name="ask">Sends the request. If it returns null, the next URL is tried.</param>
     public static async Task<T?> AskInTurnAsync<T>(
         IEnumerable<string> urls,
         TimeSpan patience,
@@ -50,15 +50,15 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
                 when (fault is HttpRequestException
                     || (fault is OperationCanceledException && !cancelled.IsCancellationRequested))
             {
-                // Not up, or not reachable: the next may answer.
+                // This URL is down or unreachable; try the next.
             }
         }
 
         return null;
     }
 
-    /// <summary>One of a member's versions, asked at its URLs in turn; null if none of them says it.</summary>
-    /// <param name="which">Of the server, or of the cluster.</param>
+    /// <summary>Fetches a member's version, trying each of its URLs. Returns null if none reports it.</summary>
+    /// <param name="which">Selects the server version or the cluster version.</param>
     internal Task<PeerVersion?> AskVersionAsync(
         ClusterMember member, TimeSpan patience, Func<NodeVersions, string> which, CancellationToken cancelled) =>
         AskInTurnAsync<PeerVersion>(
@@ -70,7 +70,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
                     : null,
             cancelled);
 
-    /// <summary>The members of a peer's cluster, and its id.</summary>
+    /// <summary>Fetches a peer's cluster ID and member list.</summary>
     public async Task<(ulong ClusterId, IReadOnlyList<ClusterMember> Members)> GetMembersAsync(
         Uri peer, CancellationToken cancelled)
     {
@@ -94,7 +94,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         return new NodeVersions(Text(root, "etcdserver"), Text(root, "etcdcluster"), Text(root, "storage"));
     }
 
-    /// <summary>Whether the peer reads the limit of learners in the entry that adds one.</summary>
+    /// <summary>Whether the peer uses the learner limit stored in an add-learner entry.</summary>
     public async Task<bool> ReadsLearnerLimitAsync(Uri peer, CancellationToken cancelled)
     {
         using HttpRequestMessage request = PeerHttp.CreateNameless(HttpMethod.Get, peer, "/version");
@@ -111,7 +111,8 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         return (await ReadAsync(response, cancelled)).AsSpan().Trim((byte)'\n').SequenceEqual("true"u8);
     }
 
-    /// <summary>The hash of the peer's keys at a revision; refused if it does not have that revision.</summary>
+    /// <summary>Fetches the peer's key hash at a revision. Returns an error if the peer does not have that revision.
+    /// </summary>
     public async Task<PeerAnswer<PeerHash>> GetHashAsync(
         Uri peer, ulong clusterId, long revision, CancellationToken cancelled)
     {
@@ -129,7 +130,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
             current, (uint)Number(root, "hash"), Number(root, "compact_revision"), Number(root, "hash_revision")));
     }
 
-    /// <summary>Renews a lease at the leader; the time to live in seconds.</summary>
+    /// <summary>Renews a lease on the leader and returns its TTL in seconds.</summary>
     public async Task<PeerAnswer<long>> KeepAliveAsync(Uri leader, long lease, CancellationToken cancelled)
     {
         (byte[]? body, PeerAnswer<long> refusal) = await PostAsync<long>(
@@ -149,7 +150,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
             : throw new HttpRequestException("the peer's lease response is empty");
     }
 
-    /// <summary>Lets the leader make a learner a voter.</summary>
+    /// <summary>Asks the leader to promote a learner.</summary>
     public async Task<PeerAnswer<IReadOnlyList<ClusterMember>>> PromoteAsync(
         Uri leader, ulong id, string token, CancellationToken cancelled)
     {
@@ -197,7 +198,8 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     private static Task<byte[]> ReadAsync(HttpResponseMessage response, CancellationToken cancelled) =>
         ToTheEndAsync(ReadBodyAsync(response, cancelled));
 
-    // A body that breaks off is told by another exception than a head that does.
+    // HttpClient throws IOException for a truncated body, but HttpRequestException for truncated headers. Callers get
+    // the latter for both.
     private static async Task<T> ToTheEndAsync<T>(Task<T> reading)
     {
         try

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Peers;
 
-/// <summary>The headers by which members make sure that they mean each other.</summary>
+/// <summary>The HTTP headers that peers use to check each other's identity, cluster and version.</summary>
 internal static class PeerHeaders
 {
     public const string ClusterId = "X-Etcd-Cluster-Id";
@@ -14,11 +14,11 @@ internal static class PeerHeaders
     public const string MinClusterVersion = "X-Min-Cluster-Version";
     public const string PeerUrls = "X-Peerurls";
 
-    /// <summary>Sent with <c>GET /version</c>. A member echoes it if it reads the limit of learners from the entry
-    /// that adds one; etcd does not.</summary>
+    /// <summary>Sent with <c>GET /version</c>. A member echoes this header if it uses the learner limit stored in an
+    /// add-learner entry. etcd does not.</summary>
     public const string LearnerLimit = "X-Learner-Limit";
 
-    /// <summary>The oldest cluster that this version can be part of.</summary>
+    /// <summary>The oldest cluster version that this server supports.</summary>
     public const string OldestCluster = "3.0.0";
 
     public const string IncompatibleVersion = "incompatible version";
@@ -33,7 +33,7 @@ internal static class PeerHeaders
 
     public static string ToText(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
 
-    /// <summary>Whether who sent these may speak with a member of this cluster and version.</summary>
+    /// <summary>Checks the sender's headers against this member's cluster ID and version.</summary>
     public static PeerFit Check(IHeaderDictionary headers, ulong clusterId, PeerVersion own)
     {
         if (!TryReadVersion(headers, Version, out PeerVersion remote)
@@ -55,16 +55,16 @@ internal static class PeerHeaders
     }
 }
 
-/// <summary>What the headers of a request tell of its sender.</summary>
+/// <summary>The result of checking a peer request's headers.</summary>
 internal enum PeerFit
 {
     Fits,
 
-    /// <summary>One of us is too old for the other.</summary>
+    /// <summary>One of the two members is too old for the other.</summary>
     WrongVersion,
 
     WrongCluster,
 
-    /// <summary>A version that is none. etcd drops the connection.</summary>
+    /// <summary>A version header cannot be parsed. etcd closes the connection in this case.</summary>
     Senseless,
 }

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Peers;
 
-/// <summary>What is logged of the traffic with peers; texts and fields are etcd's. Nothing here comes once per message,
-/// and of a peer that is away only that it went and came back.</summary>
+/// <summary>Log messages of the peer transport. Texts and fields match etcd's. Nothing is logged per Raft message, and
+/// an unreachable peer is logged only when it goes down and when it comes back.</summary>
 internal static partial class PeerLog
 {
     [LoggerMessage(LogLevel.Information, "added remote peer")]

@@ -6,17 +6,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Peers;
 
-/// <summary>Listens on the peer URLs: HTTP/1.1, and HTTP/2 for who begins with it. What is served there is in
-/// <see cref="PeerSite"/>. Streams end only when the transport is disposed of, so that goes first.</summary>
+/// <summary>Serves <see cref="PeerSite"/> on the peer URLs, over HTTP/1.1 or, if the client starts with it, HTTP/2.
+/// Dispose the transport before this server, because only that ends the streams.</summary>
 public sealed class PeerServer : IAsyncDisposable
 {
     private readonly GrpcServer _server;
 
-    /// <param name="member">Who is spoken for.</param>
-    /// <param name="transport">The way to the others.</param>
-    /// <param name="snapshots">Takes the page files that leaders send.</param>
-    /// <param name="log">Where faults are told.</param>
-    /// <param name="onDamage">Is told of damage that a request found, and where.</param>
+    /// <param name="member">The local member.</param>
+    /// <param name="transport">The transport to the peers.</param>
+    /// <param name="snapshots">Stores snapshots received from the leader.</param>
+    /// <param name="log">Receives errors.</param>
+    /// <param name="onDamage">Called with the location and the exception if a request finds corrupt data.</param>
     public PeerServer(
         IPeerMember member,
         PeerTransport transport,
@@ -29,7 +29,7 @@ public sealed class PeerServer : IAsyncDisposable
         {
             PlainHttp = site.AnswerAsync,
 
-            // Nothing here blocks, and a batch leaves one hop sooner.
+            // The handlers never block, and running them inline saves a thread switch per batch.
             RunInlineOnIoThreads = true,
             Faulted = (place, fault) =>
             {
@@ -40,19 +40,19 @@ public sealed class PeerServer : IAsyncDisposable
         });
     }
 
-    /// <summary>Where the started server listens, in the order asked for.</summary>
+    /// <summary>The bound endpoints, in the order passed to StartAsync.</summary>
     public IReadOnlyList<EndPoint> EndPoints => _server.EndPoints;
 
-    /// <exception cref="IOException">Another process listens there.</exception>
+    /// <exception cref="IOException">An address is already in use.</exception>
     public Task StartAsync(IEnumerable<GrpcEndPoint> endPoints, CancellationToken cancelled = default) =>
         _server.StartAsync(endPoints, cancelled);
 
-    /// <summary>Listens in clear.</summary>
-    /// <exception cref="IOException">Another process listens there.</exception>
+    /// <summary>Listens without TLS.</summary>
+    /// <exception cref="IOException">An address is already in use.</exception>
     public Task StartAsync(IEnumerable<EndPoint> endPoints, CancellationToken cancelled = default) =>
         _server.StartAsync(endPoints, cancelled);
 
-    /// <summary>Takes no more connections, and lets requests under way end for as long as the grace lasts.</summary>
+    /// <summary>Stops accepting connections and gives in-flight requests the grace period to finish.</summary>
     public Task StopAsync(TimeSpan grace) => _server.StopAsync(grace);
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();

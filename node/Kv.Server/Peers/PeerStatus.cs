@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Peers;
 
-/// <summary>The ways between two members.</summary>
+/// <summary>The kinds of connection between two members.</summary>
 [Flags]
 internal enum PeerLinks
 {
@@ -13,11 +13,12 @@ internal enum PeerLinks
     AppendsOut = 4,
     MessagesOut = 8,
 
-    /// <summary>Messages posted one by one.</summary>
+    /// <summary>Messages sent as individual POST requests.</summary>
     Posts = 16,
 }
 
-/// <summary>Whether a peer can be reached, and since when: as long as any link to it is up.</summary>
+/// <summary>Tracks whether a peer is reachable, and since when. A peer is reachable while any link to it is up.
+/// </summary>
 internal sealed class PeerStatus(NodeId id, IPeerObserver observer, TimeProvider time, ILogger log)
 {
     private const PeerLinks Streams =
@@ -27,7 +28,7 @@ internal sealed class PeerStatus(NodeId id, IPeerObserver observer, TimeProvider
     private PeerLinks _up;
     private DateTimeOffset _since;
 
-    /// <summary>Null while it cannot be reached.</summary>
+    /// <summary>Null while the peer is unreachable.</summary>
     public DateTimeOffset? ActiveSince
     {
         get
@@ -47,13 +48,14 @@ internal sealed class PeerStatus(NodeId id, IPeerObserver observer, TimeProvider
                 return;
             _since = time.GetUtcNow();
 
-            // Told within the lock, or an end and a beginning at once could be told in the wrong order and stay so.
+            // Notify inside the lock. Otherwise concurrent up and down events could be reordered and leave the metric
+            // wrong.
             observer.OnActive(id, isActive: true);
             PeerLog.BecameActive(log, id);
         }
     }
 
-    /// <param name="error">Why, for the log.</param>
+    /// <param name="error">The reason to log.</param>
     public void SetDown(PeerLinks link, string error)
     {
         lock (_gate)
@@ -61,7 +63,8 @@ internal sealed class PeerStatus(NodeId id, IPeerObserver observer, TimeProvider
             PeerLinks before = _up;
             _up &= ~link;
 
-            // Posts are only made where there is no stream, so the last one that went well may be long ago.
+            // When the last stream goes down, clear the POST link too. POSTs are not used while a stream is up, so that
+            // state may be stale.
             if ((before & Streams) != 0 && (_up & Streams) == 0)
                 _up = PeerLinks.None;
             if (before == PeerLinks.None || _up != PeerLinks.None)

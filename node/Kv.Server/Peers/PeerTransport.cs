@@ -5,9 +5,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Peers;
 
-/// <summary>The way to the other members and from them, over HTTP as etcd's members speak it: see
-/// <see cref="Peer"/>. It dials every peer for the streams on which that one writes; the streams on which this member
-/// writes are dialled by the peers and come in through <see cref="PeerServer"/>.
+/// <summary>The Raft transport, compatible with etcd's rafthttp; see <see cref="Peer"/>. The receiver of a stream dials
+/// it. So this member dials each peer for incoming messages, and sends on the streams that peers open through
+/// <see cref="PeerServer"/>.
 /// <code>
 ///   var transport = new PeerTransport(member, options, log);
 ///   transport.AddPeer(id, ["http://10.0.0.2:2380"]);
@@ -20,7 +20,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     private readonly TaskSet _closing = new();
     private readonly Lock _gate = new();
 
-    // Replaced whole, so that sending takes no lock.
+    // Copy-on-write, so that sending needs no lock.
     private volatile Dictionary<NodeId, Peer> _peers = [];
     private volatile Dictionary<NodeId, Remote> _remotes = [];
     private bool _isDisposed;
@@ -35,7 +35,8 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
 
     internal PeerTransportOptions Options => _scope.Options;
 
-    /// <summary>Never waits and never throws: what cannot be sent is dropped, counted, and reported to Raft.</summary>
+    /// <summary>Never blocks or throws. A message that cannot be sent to a peer is dropped, counted and reported to
+    /// Raft.</summary>
     public void Send(Message message)
     {
         if (_peers.TryGetValue(message.To, out Peer? peer))
@@ -46,7 +47,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
 
     public void SendSnapshot(OutgoingSnapshot snapshot) => SendSnapshot(new StoreContent(snapshot));
 
-    /// <summary>The same from anywhere.</summary>
+    /// <summary>Sends a snapshot from any source.</summary>
     internal void SendSnapshot(IOutgoingSnapshot snapshot)
     {
         NodeId to = snapshot.Message.To;
@@ -63,8 +64,8 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     public bool IsConnected(NodeId member, TimeSpan since) =>
         ActiveSince(member) is { } start && _scope.Options.Time.GetUtcNow() - start >= since;
 
-    /// <summary>Begins to speak with a member. Nothing happens if there is one of this id already.</summary>
-    /// <param name="urls">Its peer URLs, http or https; others are passed over.</param>
+    /// <summary>Adds a peer and starts connecting to it. Does nothing if the ID is already known.</summary>
+    /// <param name="urls">The peer URLs. Schemes other than http and https are ignored.</param>
     public void AddPeer(NodeId id, IReadOnlyList<string> urls)
     {
         lock (_gate)
@@ -80,7 +81,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
         PeerLog.AddedPeer(_scope.Log, _scope.Member.Id, id, urls);
     }
 
-    /// <summary>The member is found elsewhere from now on. Connections that there are stay.</summary>
+    /// <summary>Changes a peer's URLs. Existing connections stay open.</summary>
     public void UpdatePeer(NodeId id, IReadOnlyList<string> urls)
     {
         if (!_peers.TryGetValue(id, out Peer? peer))
@@ -89,7 +90,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
         PeerLog.UpdatedPeer(_scope.Log, _scope.Member.Id, id, urls);
     }
 
-    /// <summary>Speaks with the member no more.</summary>
+    /// <summary>Removes a peer and closes its connections.</summary>
     public void RemovePeer(NodeId id)
     {
         lock (_gate)
@@ -105,10 +106,10 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
         PeerLog.RemovedPeer(_scope.Log, _scope.Member.Id, id);
     }
 
-    /// <summary>How many members there is a connection with.</summary>
+    /// <summary>The number of connected peers.</summary>
     public int ActiveCount => _peers.Values.Count(peer => peer.ActiveSince is not null);
 
-    /// <summary>Since when there has been a connection with the member; null while there is none.</summary>
+    /// <summary>The time since which the peer has been connected, or null if it is disconnected.</summary>
     public DateTimeOffset? ActiveSince(NodeId id) =>
         _peers.TryGetValue(id, out Peer? peer) ? peer.ActiveSince : null;
 
@@ -134,8 +135,8 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
         _scope.Dispose();
     }
 
-    /// <summary>Makes it possible to answer one that is no member known here; see <see cref="Remote"/>. There is a
-    /// limit to how many, as anybody who knows the cluster's id can claim to be one.</summary>
+    /// <summary>Registers an unknown sender so that this member can reply to it; see <see cref="Remote"/>. Their number
+    /// is limited, because any client that knows the cluster ID can claim to be a member.</summary>
     internal void AddRemote(NodeId id, IReadOnlyList<string> urls)
     {
         if (_peers.ContainsKey(id) || _remotes.ContainsKey(id) || id == _scope.Member.Id)
@@ -155,7 +156,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
         PeerLog.AddedRemote(_scope.Log, _scope.Member.Id, id, urls);
     }
 
-    /// <summary>Where a stream that a peer has dialled is to be served; null if it is no peer.</summary>
+    /// <summary>Returns the sender for a stream that a peer has dialled, or null if the peer is unknown.</summary>
     internal StreamSender? FindSender(NodeId id, StreamKind kind) =>
         _peers.TryGetValue(id, out Peer? peer) ? peer.Sender(kind) : null;
 

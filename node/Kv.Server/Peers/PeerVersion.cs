@@ -2,21 +2,22 @@ using System.Globalization;
 
 namespace Kv.Server.Peers;
 
-/// <summary>The part of a server's version by which peers judge whether they can work together.</summary>
+/// <summary>The major and minor version of a server, which determine compatibility between peers.</summary>
 internal readonly record struct PeerVersion(int Major, int Minor) : IComparable<PeerVersion>
 {
     private const int Parts = 3;
 
-    /// <summary>What a server has that does not say.</summary>
+    /// <summary>The version assumed for a peer that reports none.</summary>
     public static PeerVersion Unspoken { get; } = new(2, 0);
 
-    /// <summary>The oldest that this one works with.</summary>
+    /// <summary>The oldest supported peer version.</summary>
     public static PeerVersion Oldest { get; } = new(3, 0);
 
-    /// <summary>The first that had the streams of today.</summary>
+    /// <summary>The first version with the current stream protocol.</summary>
     public static PeerVersion FirstWithStreams { get; } = new(2, 1);
 
-    /// <summary>Reads <c>MAJOR.MINOR.PATCH</c>, also with <c>-rc.0</c> or <c>+git</c> behind it.</summary>
+    /// <summary>Parses <c>MAJOR.MINOR.PATCH</c>, with an optional suffix such as <c>-rc.0</c> or <c>+git</c>.
+    /// </summary>
     public static bool TryParse(string text, out PeerVersion version)
     {
         version = default;
@@ -36,7 +37,7 @@ internal readonly record struct PeerVersion(int Major, int Minor) : IComparable<
         return true;
     }
 
-    /// <summary>The version of a cluster all of whose members are of this one.</summary>
+    /// <summary>The corresponding cluster version, MAJOR.MINOR.0.</summary>
     public Version ToCluster() => new(Major, Minor, 0);
 
     public int CompareTo(PeerVersion other) =>

@@ -7,15 +7,14 @@ using Kv.Storage;
 
 namespace Kv.Server.Peers;
 
-/// <summary>Keeps the page files that leaders send, where the replica looks for them: in the snapshots' directory,
-/// under the index of the last entry in them. Until one is whole and durable it has a name that begins with
-/// <c>tmp</c>, as in etcd, whose next start deletes such.
-/// <para>A connection gives them in pieces of a few KiB, and a call for each would cost more than what it writes. So
-/// they are gathered, and one block is written while the next one fills.</para>
-/// <para>They are synced as they come. Left to itself the kernel keeps gigabytes back, and then whoever syncs its log
-/// on the same disk waits until all of them are written. One stretch is synced while the next one comes, and no more
-/// than that is taken from the connection: so the leader reads its store no faster than this disk writes.</para>
-/// </summary>
+/// <summary>Stores page files received from the leader in the snapshot directory, named by their last log index, where
+/// the replica expects them. Until a file is complete and synced, its name starts with <c>tmp</c>. etcd uses the same
+/// prefix and deletes such files at startup.
+/// <para>Data arrives a few KiB at a time, too little to justify a system call. It is collected into blocks, and one
+/// block is written while the next fills.</para>
+/// <para>The file is synced incrementally. Otherwise the kernel would buffer gigabytes, and a WAL sync on the same disk
+/// would have to wait for all of it. Only one further section is received while the previous one syncs, which limits
+/// the leader to the speed of this disk.</para></summary>
 public sealed class ReceivedPageFiles(IDisk disk, MemberFiles files, DiskMetrics? metrics = null) : ISnapshotSink
 {
     private int _last;
@@ -27,7 +26,7 @@ public sealed class ReceivedPageFiles(IDisk disk, MemberFiles files, DiskMetrics
         return new Incoming(disk, files, index, metrics, Path.Combine(files.Snapshots, name));
     }
 
-    // On a thread of its own: a sync may take long, and the pool has few threads.
+    // Uses a dedicated thread, because a sync can be slow and the pool has few threads.
     private static Task RunAside(Action work) => Task.Factory.StartNew(
         work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
@@ -36,15 +35,15 @@ public sealed class ReceivedPageFiles(IDisk disk, MemberFiles files, DiskMetrics
     {
         private const int BlockBytes = 1024 * 1024;
 
-        // More, and others wait long for the disk; less, and it is busier with syncing than with writing.
+        // Bytes per sync. More would stall other users of the disk; less would spend more time syncing than writing.
         private const long StretchBytes = 16 * BlockBytes;
 
         private readonly IFile _file = disk.Open(path, FileAccessMode.Create);
         private readonly long _begun = Stopwatch.GetTimestamp();
         private byte[] _filling = new byte[BlockBytes];
-        private byte[] _leaving = new byte[BlockBytes]; // _writing's until that ends
+        private byte[] _leaving = new byte[BlockBytes]; // owned by _writing until it completes
         private int _filled;
-        private long _length; // of what has been given to _writing
+        private long _length; // bytes passed to _writing so far
         private long _settled;
         private Task _writing = Task.CompletedTask;
         private Task _settling = Task.CompletedTask;
@@ -73,7 +72,7 @@ public sealed class ReceivedPageFiles(IDisk disk, MemberFiles files, DiskMetrics
 
         public async ValueTask DisposeAsync()
         {
-            // Whoever was to hear of a fault has: this only waits until the file is let go.
+            // Errors no longer matter here. Just wait until the background tasks stop using the file.
             await _writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await _settling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _file.Dispose();

@@ -1,6 +1,6 @@
 namespace Kv.Server.Peers;
 
-/// <summary>How many of a costly thing may be under way at once.</summary>
+/// <summary>A non-blocking limit on the number of concurrent operations.</summary>
 internal sealed class SlotCount(int max)
 {
     private int _taken;

@@ -3,7 +3,7 @@ using Kv.Replication;
 
 namespace Kv.Server.Peers;
 
-/// <summary>What the replica gives to be sent.</summary>
+/// <summary>Adapts the replica's outgoing snapshot to the transport's interface.</summary>
 internal sealed class StoreContent(OutgoingSnapshot snapshot) : IOutgoingSnapshot
 {
     public Message Message => snapshot.Message;

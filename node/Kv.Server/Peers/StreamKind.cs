@@ -3,7 +3,8 @@ using Kv.Server.Peers.Wire;
 
 namespace Kv.Server.Peers;
 
-/// <summary>One of the two streams that members hold open in each direction. Who is dialled writes.</summary>
+/// <summary>One of the two streams that peers keep open in each direction. The receiver opens the connection, and the
+/// sender writes the response body.</summary>
 internal sealed class StreamKind
 {
     private readonly Func<MessageStyle, IStreamEncoder> _createEncoder;
@@ -21,21 +22,22 @@ internal sealed class StreamKind
         _createDecoder = createDecoder;
     }
 
-    /// <summary>Entries, so that they never wait behind anything else, nor a heartbeat behind them.</summary>
+    /// <summary>The stream of log entries. It is separate so that entries and other messages, such as heartbeats, do
+    /// not delay each other.</summary>
     public static StreamKind Appends { get; } = new(
         "msgapp",
         (PeerLinks.AppendsIn, PeerLinks.AppendsOut),
         style => new MsgAppEncoder(style),
         (local, remote) => new MsgAppDecoder(local, remote));
 
-    /// <summary>All other messages.</summary>
+    /// <summary>The stream of all other messages.</summary>
     public static StreamKind Messages { get; } = new(
         "message",
         (PeerLinks.MessagesIn, PeerLinks.MessagesOut),
         style => new MessageStreamEncoder(style),
         (_, _) => new MessageStreamDecoder());
 
-    /// <summary>As it stands in the path of the request.</summary>
+    /// <summary>The stream's name in the request path.</summary>
     public string Name { get; }
 
     /// <summary>The link on which the peer writes to us.</summary>

@@ -1,6 +1,6 @@
 namespace Kv.Server.Peers;
 
-/// <summary>Tasks that were begun where nobody could wait for them, kept so that their owner can at its end.</summary>
+/// <summary>Tracks background tasks so that their owner can await them on shutdown.</summary>
 internal sealed class TaskSet
 {
     private readonly Lock _gate = new();

@@ -5,13 +5,13 @@ using Kv.Server.Cli;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary>A member that can be asked, and what it said of itself.</summary>
+/// <summary>A connection to a member that could provide a snapshot, with the status that it reported.</summary>
 internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusResponse status, UserLogin? login)
     : IDisposable
 {
     private static readonly TimeSpan LookLimit = TimeSpan.FromSeconds(10);
 
-    /// <summary>So far may a member's applied entries lie behind what anybody knows to be committed.</summary>
+    /// <summary>How many entries a member's applied index may lag behind the highest known commit index.</summary>
     private const ulong LagMax = 1000;
 
     public Uri Endpoint => endpoint;
@@ -26,7 +26,7 @@ internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusRespo
 
     public ulong AppliedIndex => status.RaftAppliedIndex;
 
-    /// <summary>Null if it does not answer.</summary>
+    /// <summary>Connects to a member and fetches its status. Returns null if it does not respond.</summary>
     public static async Task<AskedMember?> AskAsync(Uri endpoint, TakeOptions options, CancellationToken stop)
     {
         var channel = GrpcChannel.ForAddress(
@@ -46,8 +46,8 @@ internal sealed class AskedMember(Uri endpoint, GrpcChannel channel, StatusRespo
         }
     }
 
-    /// <summary>Why no snapshot is taken from it; null if one may.</summary>
-    /// <param name="furthest">The highest index that any member knows to be committed.</param>
+    /// <summary>Returns why this member is not a suitable snapshot source, or null if it is suitable.</summary>
+    /// <param name="furthest">The highest commit index reported by any member.</param>
     public string? FaultFor(ulong furthest)
     {
         if (status.IsLearner)

@@ -1,4 +1,4 @@
 namespace Kv.Server.Snapshots;
 
-/// <summary>A member did not send its snapshot to the end.</summary>
+/// <summary>A snapshot download from a member did not complete.</summary>
 internal sealed class DownloadException(string message, Exception? cause = null) : IOException(message, cause);

@@ -3,12 +3,12 @@ using Kv.Storage;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary>A file of a mounted volume.
+/// <summary>Stores a snapshot as a file on a mounted volume.
 /// <code>
-/// name.db            the content; made by renaming, so it is whole
-/// name.db.label      whose it is: made before name.db, and without meaning until that is there
-/// .name.db.partial   what is being written; locked by its writer, taken over when that is gone
-/// .name.db.deleted   what is being deleted
+/// name.db            the snapshot; created by a rename, so it is always complete
+/// name.db.label      the owner; written first, and ignored until name.db exists
+/// .name.db.partial   being written; locked by its writer, and reused if the writer dies
+/// .name.db.deleted   being deleted
 /// </code></summary>
 internal sealed class FilePlace(string path) : ISnapshotPlace
 {
@@ -26,7 +26,7 @@ internal sealed class FilePlace(string path) : ISnapshotPlace
     public Task<Stream> ReadAsync(CancellationToken stop) => Guarded<Stream>(() => Task.FromResult<Stream>(
         new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0, useAsync: true)));
 
-    /// <summary>Beside where it is to be, so that it is written once.</summary>
+    /// <summary>Creates the draft in the destination directory, so that it only has to be renamed.</summary>
     public SnapshotDraft OpenDraft(string scratchFile)
     {
         Disk.CreateDirectory(_folder);
@@ -48,7 +48,7 @@ internal sealed class FilePlace(string path) : ISnapshotPlace
 
     public Task DeleteAsync(string ownerUid, CancellationToken stop) => Guarded(() =>
     {
-        // The label goes last: without it, a second attempt would not know that the content was ours.
+        // Delete the label last, because a retry needs it to verify the snapshot's owner.
         if (Find()?.OwnerUid == ownerUid)
         {
             File.Move(path, _deleted, overwrite: true);
@@ -78,7 +78,7 @@ internal sealed class FilePlace(string path) : ISnapshotPlace
         if (!file.Exists)
             return null;
 
-        // A label that says another size was made for something else that has stood there.
+        // If the sizes differ, the label belongs to an earlier file at this path.
         SnapshotLabel? label = ReadLabel();
         return PlacedSnapshot.Of(file.Length, label?.Size == file.Length ? label : null);
     }

@@ -1,30 +1,31 @@
 namespace Kv.Server.Snapshots;
 
-/// <summary>Where one snapshot is kept: a file of a mounted volume, or an object of S3. It is there whole or not at
-/// all, and says whose it is, so that what is another's is neither overwritten nor deleted, and who writes it again
-/// after having been ended half-way finds out whether it had been through. All failures are
-/// <see cref="IOException"/>s.</summary>
+/// <summary>The storage for one snapshot: a file on a mounted volume or an S3 object. The snapshot appears atomically
+/// and is labelled with its owner. The label protects other owners' snapshots from being overwritten or deleted, and
+/// lets a retry see that an earlier attempt succeeded. All failures throw <see cref="IOException"/>.</summary>
 internal interface ISnapshotPlace : IDisposable
 {
-    /// <summary>Its URL.</summary>
+    /// <summary>The snapshot's URL.</summary>
     string Location { get; }
 
-    /// <summary>What is there; null if nothing is.</summary>
+    /// <summary>Returns the stored snapshot's metadata, or null if there is no snapshot.</summary>
     Task<PlacedSnapshot?> FindAsync(CancellationToken stop);
 
-    /// <summary>The content from its beginning; <see cref="FileNotFoundException"/> if nothing is there.</summary>
+    /// <summary>Opens the snapshot for reading. Throws <see cref="FileNotFoundException"/> if it does not exist.
+    /// </summary>
     Task<Stream> ReadAsync(CancellationToken stop);
 
-    /// <summary>Opens the file in which to make what is to come here: one that only has to be renamed then, or else
-    /// <paramref name="scratchFile"/>. Who had it open before may have put it here meanwhile.</summary>
+    /// <summary>Opens the temporary file for a new snapshot: a file that can be renamed into place if possible,
+    /// otherwise <paramref name="scratchFile"/>. Check for an existing snapshot afterwards, because the file's previous
+    /// holder may just have stored one.</summary>
     SnapshotDraft OpenDraft(string scratchFile);
 
-    /// <summary>Puts a draft here durably. Nothing is done where the same owner has put a snapshot before: that one
-    /// stays.</summary>
-    /// <exception cref="ForeignSnapshotException">Another's is there.</exception>
+    /// <summary>Stores a draft durably. If this owner's snapshot already exists, it is kept and nothing is written.
+    /// </summary>
+    /// <exception cref="ForeignSnapshotException">The location holds another owner's snapshot.</exception>
     Task PutAsync(SnapshotDraft draft, SnapshotLabel label, CancellationToken stop);
 
-    /// <summary>Deletes what is the owner's, and what an attempt to write it has left. Fine if nothing is: what
-    /// another has put there stays.</summary>
+    /// <summary>Deletes this owner's snapshot and any leftovers of failed attempts. Succeeds if there is nothing to
+    /// delete. Never deletes another owner's snapshot.</summary>
     Task DeleteAsync(string ownerUid, CancellationToken stop);
 }

@@ -2,8 +2,8 @@ using Kv.Server.Cli;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary>The members of one cluster, and from whom of them a snapshot is best taken: a follower, as the leader has
-/// more to do, and one that has applied what is committed; a learner never.</summary>
+/// <summary>Ranks a cluster's members as snapshot sources. A source must be up to date and must not be a learner.
+/// Followers are preferred, because the leader is busier.</summary>
 internal sealed class MemberChoice : IDisposable
 {
     private readonly AskedMember[] _members;
@@ -14,10 +14,11 @@ internal sealed class MemberChoice : IDisposable
         Fit = fit;
     }
 
-    /// <summary>Never empty; the best one first.</summary>
+    /// <summary>The suitable members, best first. Never empty.</summary>
     public IReadOnlyList<AskedMember> Fit { get; }
 
-    /// <exception cref="CommandFailedException">None is fit, or they are not of one cluster.</exception>
+    /// <exception cref="CommandFailedException">No member is suitable, or the members belong to different clusters.
+    /// </exception>
     public static async Task<MemberChoice> AskAsync(TakeOptions options, CancellationToken stop)
     {
         AskedMember[] members =

@@ -1,10 +1,10 @@
 namespace Kv.Server.Snapshots;
 
-/// <summary>What is found at a place.</summary>
-/// <param name="Size">Bytes.</param>
-/// <param name="OwnerUid">Null, as what follows, if it has no label: it was not put there by
-/// <see cref="ISnapshotPlace.PutAsync"/>.</param>
-/// <param name="Sha256">Of the whole content, in lower-case hexadecimal, as it was when it was written.</param>
+/// <summary>The metadata of a stored snapshot.</summary>
+/// <param name="Size">The size in bytes.</param>
+/// <param name="OwnerUid">This and the following values are null if there is no label, which means that
+/// <see cref="ISnapshotPlace.PutAsync"/> did not store the file.</param>
+/// <param name="Sha256">The hash of the whole file when it was written, in lower-case hex.</param>
 internal sealed record PlacedSnapshot(long Size, string? OwnerUid, string? Sha256, long? Revision)
 {
     public static PlacedSnapshot Of(long size, SnapshotLabel? label) =>

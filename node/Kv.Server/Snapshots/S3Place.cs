@@ -8,9 +8,9 @@ using Amazon.S3.Model;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary>An object of a service that speaks S3. It is uploaded in parts, of which one at a time is in memory, and is
-/// there once the upload has been completed; its label is its metadata. Calls that fail for a reason that may pass
-/// are repeated by the library, with growing pauses and not for ever.</summary>
+/// <summary>Stores a snapshot as an S3 object, with the label in the object's metadata. It uses a multipart upload with
+/// one part in memory at a time, and the object appears when the upload completes. The SDK retries transient errors a
+/// limited number of times, with backoff.</summary>
 internal sealed class S3Place : ISnapshotPlace
 {
     private const string OwnerKey = "x-amz-meta-kv-owner";
@@ -47,7 +47,8 @@ internal sealed class S3Place : ISnapshotPlace
             RetryMode = RequestRetryMode.Standard,
             HttpClientFactory = connections,
 
-            // Not every service knows the newer checksums. What is sent is under the signature's own hash anyhow.
+            // Some S3-compatible services do not support the newer checksums. The request signature already covers the
+            // payload.
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
             ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
         };
@@ -119,8 +120,8 @@ internal sealed class S3Place : ISnapshotPlace
                 Key = _key,
                 EtagToMatch = found.ETag,
 
-                // Also from the beginning: for a whole object the library takes the ETag for an MD5 and throws where a
-                // service has other ones. A snapshot has a checksum of its own.
+                // Use a range even at offset 0. For a whole object, the SDK verifies the ETag as an MD5, which fails on
+                // services with other ETags. The snapshot has its own checksum.
                 ByteRange = new ByteRange(offset, found.ContentLength - 1),
             };
             return (await _client.GetObjectAsync(request, cancelled)).ResponseStream;
@@ -155,7 +156,7 @@ internal sealed class S3Place : ISnapshotPlace
             return true;
         });
 
-        // An answer that was lost on its way may have been that of the completion; so what counts is what is there.
+        // The response to the completion request may have been lost, so check what is actually stored.
         found = await FindAsync(stop);
         ForeignSnapshotException.ThrowIfForeign(Location, found, label.OwnerUid);
         if (found?.Size != label.Size)
@@ -167,7 +168,7 @@ internal sealed class S3Place : ISnapshotPlace
         PlacedSnapshot? found = await FindForChangeAsync(stop);
         bool isForeign = found is not null && found.OwnerUid != ownerUid;
         if (isForeign)
-            return; // uploads under this name may be its owner's as well
+            return; // pending uploads may belong to the other owner too
         await AbortUploadsAsync(stop);
         if (found is not null)
             await CallAsync("delete", async () => await _client.DeleteObjectAsync(_bucket, _key, stop));
@@ -175,7 +176,8 @@ internal sealed class S3Place : ISnapshotPlace
 
     public void Dispose() => _client.Dispose();
 
-    /// <summary>The answer to HEAD has no body. Only GET tells a missing permission from invalid credentials.</summary>
+    /// <summary>A HEAD response has no body, so a GET is needed to distinguish a missing permission from invalid
+    /// credentials.</summary>
     private async Task<bool> IsAccessDeniedAsync(CancellationToken stop)
     {
         try
@@ -190,9 +192,9 @@ internal sealed class S3Place : ISnapshotPlace
         }
     }
 
-    /// <summary>Like <see cref="FindAsync"/>, but never takes an unreadable object for a missing one, which could get
-    /// a backup overwritten. After a 403, a test object next to the snapshot must prove that reading is allowed.
-    /// </summary>
+    /// <summary>Like <see cref="FindAsync"/>, but never mistakes an unreadable object for a missing one, which could
+    /// get a backup overwritten. After a 403, it writes and reads a test object next to the snapshot to confirm that
+    /// reading is allowed.</summary>
     private async Task<PlacedSnapshot?> FindForChangeAsync(CancellationToken stop)
     {
         PlacedSnapshot? found = await FindAsync(stop);
@@ -223,7 +225,7 @@ internal sealed class S3Place : ISnapshotPlace
         }
         catch (Exception fault) when (IsOfCall(fault))
         {
-            // Credentials that may not delete can still take snapshots.
+            // Credentials without delete permission can still take snapshots.
         }
     }
 
@@ -304,11 +306,11 @@ internal sealed class S3Place : ISnapshotPlace
         }
         catch (Exception fault) when (IsOfCall(fault) || fault is OperationCanceledException)
         {
-            // What failed before is what is told; the next attempt finds this upload and ends it.
+            // Report the original error instead. The next attempt finds this upload and aborts it.
         }
     }
 
-    /// <summary>Ends what attempts that were killed have begun: the parts would be kept, and paid for, for ever.
+    /// <summary>Aborts uploads left by killed attempts. Their parts would otherwise be stored and billed indefinitely.
     /// </summary>
     private async Task AbortUploadsAsync(CancellationToken stop)
     {
@@ -321,11 +323,11 @@ internal sealed class S3Place : ISnapshotPlace
         }
         catch (AmazonServiceException)
         {
-            // Not every service can list them, nor everybody may; a snapshot is wanted all the same.
+            // Listing uploads may be unsupported or forbidden. That must not prevent the snapshot.
         }
     }
 
-    // S3 wants MD5 here, against errors of transfer.
+    // S3 requires MD5 here, to detect transfer errors.
 #pragma warning disable CA5351
     private static string ContentMd5(ReadOnlySpan<byte> part) => Convert.ToBase64String(MD5.HashData(part));
 #pragma warning restore CA5351
@@ -345,7 +347,7 @@ internal sealed class S3Place : ISnapshotPlace
     private static bool IsOfCall(Exception fault) =>
         fault is AmazonServiceException or AmazonClientException or WebException or HttpRequestException
             or TimeoutException or OperationCanceledException { InnerException: TimeoutException }
-            or ArgumentOutOfRangeException; // the library's own, about headers that are not as it expects them
+            or ArgumentOutOfRangeException; // thrown by the SDK for unexpected headers
 
     private static bool IsBucketMissing(AmazonS3Exception fault) => fault.ErrorCode == "NoSuchBucket";
 }

@@ -1,10 +1,10 @@
 namespace Kv.Server.Snapshots;
 
-/// <summary>The content of an object, asked for again from where it broke off when the connection does: a large one
-/// takes long enough for that to happen.</summary>
-/// <param name="open">Opens the content from an offset on.</param>
-/// <param name="length">Of the whole content, in bytes.</param>
-/// <param name="retryMax">How many times in a row nothing may come before the connection breaks.</param>
+/// <summary>Reads an S3 object and resumes at the current offset if the connection breaks, which is likely during a
+/// long download.</summary>
+/// <param name="open">Opens the object at an offset.</param>
+/// <param name="length">The object's size in bytes.</param>
+/// <param name="retryMax">The limit on consecutive retries without progress.</param>
 internal sealed class S3ReadStream(Func<long, CancellationToken, Task<Stream>> open, long length, int retryMax)
     : ForwardStream
 {

@@ -1,14 +1,14 @@
 namespace Kv.Server.Snapshots;
 
 /// <summary>How to reach an S3 service. For credentials, see <see cref="S3Credentials"/>.</summary>
-/// <param name="Endpoint">URL of the service; null for that of AWS.</param>
-/// <param name="Region">Null for us-east-1.</param>
+/// <param name="Endpoint">The service URL, or null for AWS.</param>
+/// <param name="Region">The region, or null for us-east-1.</param>
 internal sealed record S3Settings(string? Endpoint, string? Region)
 {
-    /// <summary>A test of what calls that fail come to may want fewer, or sooner.</summary>
+    /// <summary>The retry limit. Tests of error handling can lower it.</summary>
     public int RetryMax { get; init; } = 8;
 
-    /// <summary>How much of the content is held in memory and sent at a time. S3 wants at least 5 MiB, and at most
-    /// 10,000 parts: larger contents get larger parts.</summary>
+    /// <summary>The size of each upload part, which is held in memory. S3 requires at least 5 MiB and allows at most
+    /// 10,000 parts, so very large snapshots use larger parts.</summary>
     public int PartBytes { get; init; } = 8 << 20;
 }

@@ -2,27 +2,26 @@ using System.Diagnostics;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary>Writes a large file in step with its disk. Left to itself the kernel keeps much of it back and then writes
-/// it all at once, and a member on the same disk that has to sync its log waits behind that. What has reached the disk
-/// but not its medium is waited for by the member's next sync too: so little is written at a time, is synced right
-/// away, and then nothing is written for twice as long.</summary>
-/// <param name="file">One without a buffer.</param>
+/// <summary>Writes a large file slowly enough not to stall a member on the same disk. Otherwise the member's WAL sync
+/// would wait for all the data buffered by the kernel and the disk's cache. The writer syncs after each small chunk,
+/// then pauses for twice as long as the sync took.</summary>
+/// <param name="file">An unbuffered stream.</param>
 internal sealed class SettledWriter(FileStream file)
 {
-    // More hold up the member for longer, fewer take many times as long in all: see "What was tried" in
-    // tests/Kv.Benchmarks/RESULTS.md.
+    // Larger chunks stall the member for longer; smaller ones make the whole write many times slower. See "What was
+    // tried" in tests/Kv.Benchmarks/RESULTS.md.
     private const int PieceMinBytes = 128 << 10;
 
-    // Of a disk that takes long for each sync, however little there is: it would take hours for a large store.
+    // Chunks grow to this size on a disk where every sync is slow. Otherwise a large store would take hours.
     private const int PieceMaxBytes = 1 << 20;
-    private static readonly TimeSpan LongSync = TimeSpan.FromMilliseconds(5); // of the smallest piece
+    private static readonly TimeSpan LongSync = TimeSpan.FromMilliseconds(5); // for the smallest chunk
 
-    // Timers know no shorter time.
+    // The timer resolution.
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(1);
 
     private long _settled = file.Position;
     private int _pieceBytes = PieceMinBytes;
-    private TimeSpan _owed; // of pauses
+    private TimeSpan _owed; // pause time not yet slept
 
     public async Task WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken stop)
     {

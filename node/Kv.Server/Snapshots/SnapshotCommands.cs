@@ -5,8 +5,8 @@ using Kv.Server.Cli;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary><c>snapshot take</c> and <c>snapshot delete</c>: what Jobs of the operator run, and people may. They
-/// talk to running members, and so have no counterpart in <c>etcdutl</c>.</summary>
+/// <summary>The <c>snapshot take</c> and <c>snapshot delete</c> commands, run by the operator's Jobs or by hand. They
+/// have no counterpart in <c>etcdutl</c>, which never contacts running members.</summary>
 internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
 {
     private const int ExitOk = 0;
@@ -67,7 +67,7 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         };
         command.SetAction((parsed, stop) => DoAsync(parsed, async () =>
         {
-            // It may run beside a member, whose clients wait while nobody waits for this.
+            // Lower the CPU priority, because a latency-sensitive member may run on the same machine.
             ThreadPriorities.GiveWay();
             var options = new TakeOptions
             {

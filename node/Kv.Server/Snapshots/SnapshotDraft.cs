@@ -2,8 +2,8 @@ using Kv.Storage;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary>The file in which a snapshot is made, before it is known to be good. Who has it open has it alone. What a
-/// writer that was killed has left in it is overwritten by the next.</summary>
+/// <summary>The temporary file that holds a snapshot until it is verified. It is opened exclusively. If a writer is
+/// killed, the next writer overwrites its data.</summary>
 internal sealed class SnapshotDraft : IAsyncDisposable
 {
     private bool _isMoved;
@@ -12,12 +12,13 @@ internal sealed class SnapshotDraft : IAsyncDisposable
 
     public FileStream File { get; }
 
-    /// <exception cref="IOException">Another process has it open, or it cannot be made.</exception>
+    /// <exception cref="IOException">Another process has the file open, or it cannot be created.</exception>
     public static SnapshotDraft Open(string path)
     {
         try
         {
-            // Without a buffer: on a full disk, what is in one could not be written, nor the file be shortened then.
+            // Unbuffered: on a full disk, buffered data could not be flushed, which would make truncating the file fail
+            // too.
             return new SnapshotDraft(new FileStream(path, new FileStreamOptions
             {
                 Mode = FileMode.OpenOrCreate,
@@ -34,15 +35,15 @@ internal sealed class SnapshotDraft : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives it the name by which it counts, which nothing else may have.</summary>
+    /// <summary>Renames the draft to its final path, which must not exist.</summary>
     public void MoveTo(string path)
     {
-        // First, as it may have got that name even if this fails: it is not to be emptied any more.
+        // Set first: the file may get its final name even if Move throws, and must not be truncated after that.
         _isMoved = true;
         System.IO.File.Move(File.Name, path, overwrite: false);
     }
 
-    /// <summary>Deletes it, unless it has been moved.</summary>
+    /// <summary>Deletes the draft, unless it has been moved.</summary>
     public void Delete()
     {
         if (!_isMoved)

@@ -2,18 +2,18 @@ using Kv.Server.Cli;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary>Opens places by their URLs: <c>file:///mount/folder/name.db</c> or
-/// <c>s3://bucket/prefix/name.db</c>.</summary>
+/// <summary>Opens snapshot storage by URL: <c>file:///mount/folder/name.db</c> or <c>s3://bucket/prefix/name.db</c>.
+/// </summary>
 internal static class SnapshotPlaces
 {
-    /// <exception cref="CommandFailedException">The URL is of another kind, or nobody said who calls S3.</exception>
+    /// <exception cref="CommandFailedException">The URL is not supported, or S3 credentials are missing.</exception>
     public static ISnapshotPlace Open(Uri location, S3Settings? settings)
     {
         string path = Uri.UnescapeDataString(location.AbsolutePath);
         if (path.EndsWith('/') || path.Length < 2)
             throw new CommandFailedException($"{location} is a directory; add a file name");
 
-        // The library of S3 is large, and is not loaded unless it is used: hence a method of its own.
+        // OpenS3 is a separate method so that the large S3 SDK is loaded only when it is needed.
         return location.Scheme switch
         {
             "file" when location.Host.Length == 0 => new FilePlace(path),
@@ -23,7 +23,7 @@ internal static class SnapshotPlaces
         };
     }
 
-    /// <summary>The URL in a text of the command line.</summary>
+    /// <summary>Parses a URL given on the command line.</summary>
     public static Uri ParseLocation(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? location)
             ? location

@@ -8,9 +8,8 @@ using Kv.Store;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary>Finds out whether a file is a snapshot of a cluster, and a sound one: its checksum is right, its pages hold
-/// together, and its history has the same hash as that of a member, if possible of another than the one that sent
-/// it.</summary>
+/// <summary>Verifies a snapshot file. Its checksum must match, its pages must be consistent, and its key hash must
+/// equal a live member's. If possible, that member is not the one that sent the snapshot.</summary>
 internal static class SnapshotProof
 {
     private const int HashBytes = 32;
@@ -19,9 +18,9 @@ internal static class SnapshotProof
 
     private static readonly TimeSpan HashLimit = TimeSpan.FromMinutes(2);
 
-    /// <summary>Checks what the file itself shows.</summary>
-    /// <returns>The SHA-256 of the whole file, and the hash of its history.</returns>
-    /// <exception cref="IOException">It is not sound.</exception>
+    /// <summary>Runs the checks that need only the file.</summary>
+    /// <returns>The SHA-256 of the whole file, and the hash of its key history.</returns>
+    /// <exception cref="IOException">The file is corrupt.</exception>
     public static (string Sha256, KeyValueHash History) Check(RealDisk disk, SnapshotDraft draft)
     {
         string sha256 = CheckTrailer(draft.File);
@@ -43,11 +42,10 @@ internal static class SnapshotProof
         }
     }
 
-    /// <summary>Compares with what the members have at the same revision.</summary>
-    /// <param name="members">To be asked in this order, until one can answer.</param>
-    /// <exception cref="HistoryGoneException">Nobody has that history any more; a later snapshot can be compared.
-    /// </exception>
-    /// <exception cref="IOException">It differs.</exception>
+    /// <summary>Compares the snapshot's key hash with a member's hash at the same revision.</summary>
+    /// <param name="members">Tried in order until one returns a comparable hash.</param>
+    /// <exception cref="HistoryGoneException">No member still has that history. Retry with a new snapshot.</exception>
+    /// <exception cref="IOException">The hashes differ.</exception>
     public static async Task CompareAsync(
         KeyValueHash history, IEnumerable<AskedMember> members, CancellationToken stop)
     {

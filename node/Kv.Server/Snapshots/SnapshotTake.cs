@@ -7,9 +7,8 @@ using Kv.Store;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary>Takes a snapshot of a running cluster: from a member to a file of its own, where it is proven right, and
-/// only then to its place. So what stands there under our name is good, and an attempt that finds it there has nothing
-/// left to do.</summary>
+/// <summary>Takes a snapshot of a running cluster: downloads it to a temporary file, verifies it, and only then stores
+/// it. A stored snapshot with this owner is therefore always valid, so a retry that finds one is done.</summary>
 internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
 {
     private const int ReadBackBufferBytes = 1 << 20;
@@ -18,8 +17,8 @@ internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
 
     private readonly string _scratch = Path.Combine(options.ScratchFolder, $"kv-snapshot-{options.OwnerUid}.db");
 
-    /// <exception cref="CommandFailedException">No member is fit.</exception>
-    /// <exception cref="IOException">It could not be taken, proven or put there.</exception>
+    /// <exception cref="CommandFailedException">No member is a suitable source.</exception>
+    /// <exception cref="IOException">The snapshot could not be downloaded, verified or stored.</exception>
     public async Task<TakenSnapshot> RunAsync(CancellationToken stop)
     {
         TakenSnapshot taken = await StoreAsync(stop);
@@ -49,7 +48,7 @@ internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
         }
     }
 
-    /// <summary>What an earlier attempt has put in its place.</summary>
+    /// <summary>Returns the snapshot stored by an earlier attempt, or null.</summary>
     private async Task<TakenSnapshot?> FindAsync(CancellationToken stop)
     {
         PlacedSnapshot? found = await place.FindAsync(stop);
@@ -80,8 +79,8 @@ internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
         }
     }
 
-    /// <summary>What another member, or the same at another time, may do better. What happens at the place has been
-    /// repeated there.</summary>
+    /// <summary>Whether a retry, possibly with another member, could succeed. Storage errors are excluded, because the
+    /// storage does its own retries.</summary>
     private static bool IsPassing(Exception fault) => fault is HistoryGoneException or DownloadException;
 
     private async Task DownloadAsync(AskedMember source, FileStream file, CancellationToken stop)
@@ -109,7 +108,7 @@ internal sealed class SnapshotTake(ISnapshotPlace place, TakeOptions options)
                     $"the snapshot from {source.Endpoint} is truncated: {left} bytes are missing");
             }
 
-            Shredder.Shorten(file, file.Position); // an earlier one may have been longer
+            Shredder.Shorten(file, file.Position); // an earlier attempt may have written more
         }
         catch (RpcException fault) when (UserLogin.IsDenied(fault))
         {

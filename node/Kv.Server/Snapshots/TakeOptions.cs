@@ -1,21 +1,21 @@
 namespace Kv.Server.Snapshots;
 
-/// <summary>What <c>snapshot take</c> is told.</summary>
+/// <summary>The options of <c>snapshot take</c>.</summary>
 internal sealed record TakeOptions
 {
     /// <summary>Client URLs of members.</summary>
     public required IReadOnlyList<Uri> Endpoints { get; init; }
 
-    /// <summary>Whose the snapshot is to be.</summary>
+    /// <summary>The owner to record in the snapshot's label.</summary>
     public required string OwnerUid { get; init; }
 
-    /// <summary>Where it is put together and proven before it goes to its place.</summary>
+    /// <summary>The directory where the snapshot is downloaded and verified before it is uploaded.</summary>
     public required string ScratchFolder { get; init; }
 
-    /// <summary>0 if the members may be of any one cluster.</summary>
+    /// <summary>The expected cluster ID. 0 accepts any ID, as long as all members agree.</summary>
     public ulong ClusterId { get; init; }
 
-    /// <summary>Files of PEM; null for those of the system, and for no certificate of our own.</summary>
+    /// <summary>Paths of PEM files. If null, the system's CAs are trusted and no client certificate is sent.</summary>
     public string? AuthorityFile { get; init; }
 
     public string? CertificateFile { get; init; }
@@ -24,10 +24,10 @@ internal sealed record TakeOptions
 
     public UserLogin? Login { get; init; }
 
-    /// <summary>A member that says nothing for so long is given up.</summary>
+    /// <summary>The download fails if the member sends nothing for this long.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>How often it is tried: other members, and anew where history was given up in the middle of
-    /// it.</summary>
+    /// <summary>The limit on attempts. A snapshot is retried if the download fails or a compaction prevents
+    /// verification.</summary>
     public int AttemptsMax { get; init; } = 5;
 }

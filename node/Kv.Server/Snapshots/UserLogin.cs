@@ -5,7 +5,7 @@ using Kv.Server.Cli;
 
 namespace Kv.Server.Snapshots;
 
-/// <summary>The user that a snapshot is taken as, from etcdctl's variables.</summary>
+/// <summary>The user credentials for taking a snapshot, read from etcdctl's environment variables.</summary>
 internal sealed class UserLogin(string user, string password)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);

@@ -4,17 +4,17 @@ using Kv.Store;
 
 namespace Kv.Server.Startup;
 
-/// <summary>What a member without data asks of those that run already, before it makes any file: etcd's
-/// bootstrap.</summary>
+/// <summary>etcd's bootstrap checks: a member without data queries the running members before it creates any files.
+/// </summary>
 internal static class ClusterJoin
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    // A new cluster has nobody to answer, so nobody is waited for long.
+    // The timeout for a new cluster is short, because its other members are usually not running yet.
     private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(1);
 
-    /// <summary>Asks whatever has to be asked; null if this is a member of a new cluster.</summary>
-    /// <exception cref="BootstrapException">The member cannot be what its flags say.</exception>
+    /// <summary>Runs the bootstrap checks. Returns the cluster to join, or null if the cluster is new.</summary>
+    /// <exception cref="BootstrapException">The member cannot start with the given flags.</exception>
     public static async Task<JoinedCluster?> MeetAsync(
         NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
     {
@@ -27,7 +27,8 @@ internal static class ClusterJoin
         return null;
     }
 
-    /// <summary>Who is in the cluster that this member joins, itself among them; found by its peer URLs.</summary>
+    /// <summary>Fetches the member list of the existing cluster and finds this member in it by its peer URLs.
+    /// </summary>
     private static async Task<JoinedCluster> FetchAsync(
         NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
     {
@@ -49,8 +50,8 @@ internal static class ClusterJoin
         return new JoinedCluster(clusterId, self.Id, [.. members]);
     }
 
-    /// <summary>Makes sure that somebody says what version the cluster is of, and nobody one that is too old or later
-    /// than this member's.</summary>
+    /// <summary>Requires that at least one member reports the cluster version, and that no reported version is too old
+    /// or too new for this member.</summary>
     private static async Task RequireCompatibleAsync(
         string announced, IEnumerable<ClusterMember> others, PeerClient peers, CancellationToken cancelled)
     {
@@ -74,7 +75,7 @@ internal static class ClusterJoin
             throw new BootstrapException("incompatible with current running cluster");
     }
 
-    // Whether the cluster is about to become one minor version older.
+    // Whether a downgrade to the previous minor version is enabled.
     private static async Task<bool> GoesDownAsync(
         ClusterMember member, PeerClient peers, CancellationToken cancelled) =>
         await PeerClient.AskInTurnAsync<bool>(
@@ -83,8 +84,8 @@ internal static class ClusterJoin
             async (url, limit) => await peers.IsDowngradeEnabledAsync(url, limit),
             cancelled) ?? false;
 
-    /// <summary>Makes sure that this member of a new cluster is not one that ran already and has lost its data: it
-    /// would forget what it has voted and acknowledged.</summary>
+    /// <summary>Checks that this member has not already run in the cluster and lost its data. It would have forgotten
+    /// its votes and the entries it acknowledged.</summary>
     private static async Task RequireNewAsync(
         NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
     {
@@ -150,8 +151,8 @@ internal static class ClusterJoin
 }
 
 /// <summary>The cluster that a member joins.</summary>
-/// <param name="Members">As the cluster knows them.</param>
+/// <param name="Members">The member list reported by the cluster.</param>
 internal sealed record JoinedCluster(ulong ClusterId, ulong MemberId, IReadOnlyList<ClusterMember> Members);
 
-/// <summary>A member without data cannot become part of the cluster that its flags name.</summary>
+/// <summary>The member cannot create or join the configured cluster.</summary>
 internal sealed class BootstrapException(string message) : Exception(message);

@@ -1,11 +1,11 @@
 namespace Kv.Server.Startup;
 
-/// <summary>A file outside of the data directory that remembers that there was data. A member whose volume was emptied
-/// would start again as what it was when it first started, forget what it has voted and acknowledged, and answer all
-/// the same. Flags cannot tell: a process that is started again is given the same ones.</summary>
+/// <summary>A file outside the data directory that records that the member has had data. Without it, a member whose
+/// volume was wiped would bootstrap again and serve, having forgotten its votes and acknowledged entries. Flags cannot
+/// detect this, because a restarted process gets the same flags.</summary>
 internal static class DataMarker
 {
-    /// <exception cref="BootstrapException">There was data once.</exception>
+    /// <exception cref="BootstrapException">The marker exists, so the member has lost its data.</exception>
     public static void RequireNone(string? path, string dataDirectory)
     {
         if (path is not null && File.Exists(path))
@@ -17,7 +17,8 @@ internal static class DataMarker
         }
     }
 
-    /// <summary>Leaves the file; to be called once there is data, and before anything is promised to anybody.</summary>
+    /// <summary>Creates the marker. Call this after the data directory is created and before the member votes or
+    /// acknowledges anything.</summary>
     public static void Leave(string? path)
     {
         if (path is null || File.Exists(path))

@@ -4,10 +4,10 @@ using Kv.Server.Peers;
 
 namespace Kv.Server.Startup;
 
-/// <summary>Brings the first election forward (<c>--initial-election-tick-advance</c>). Whoever starts waits for a
-/// leader to be heard from, and if the whole cluster starts there is none; so once most of the others can be reached
-/// and would have been heard, nearly an election timeout is taken for passed. The rule is etcd's: two ticks are left
-/// for a slow leader's heartbeat, and after five seconds it is no use any more.</summary>
+/// <summary>Speeds up the first election (<c>--initial-election-tick-advance</c>). A starting member normally waits an
+/// election timeout for a leader, but there is none if the whole cluster is starting. Once two peers are connected,
+/// most of that wait is skipped. As in etcd, two ticks remain for a slow leader's heartbeat, and nothing is skipped
+/// after five seconds.</summary>
 internal sealed class FirstTicks(TimingSettings timing, PeerTransport transport, Inbox inbox, TimeProvider time)
 {
     private const int TicksLeft = 2;
@@ -16,8 +16,8 @@ internal sealed class FirstTicks(TimingSettings timing, PeerTransport transport,
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>Returns when that is done, of no use, or the node stops. A lone member needs none of it: it stands for
-    /// election at once.</summary>
+    /// <summary>Returns after skipping the ticks, on timeout, or when the node stops. A sole member does not need this,
+    /// because it campaigns at once.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         if (!timing.SkipsFirstTicks)

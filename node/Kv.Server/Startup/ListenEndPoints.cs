@@ -5,12 +5,12 @@ using Kv.Server.Configuration;
 
 namespace Kv.Server.Startup;
 
-/// <summary>Where to listen, as sockets name it.</summary>
+/// <summary>Converts listen URLs to socket endpoints.</summary>
 internal static class ListenEndPoints
 {
     private const string Localhost = "localhost";
 
-    /// <param name="tls">Secures what is to be secured; not null if the URL is one of those.</param>
+    /// <param name="tls">Required if the URL uses TLS.</param>
     public static GrpcEndPoint Of(NodeUrl url, IServerTls? tls)
     {
         Invariant.Require(!url.IsTls || tls is not null);

@@ -7,11 +7,11 @@ using Kv.Store;
 
 namespace Kv.Server.Startup;
 
-/// <summary>Who a member is: for a new one, computed from its flags as etcd does; for one that was started before,
-/// written at the head of its log.</summary>
+/// <summary>Derives a new member's IDs from its flags, as etcd does. They are stored at the start of the WAL, where
+/// later runs read them.</summary>
 internal static class MemberIdentity
 {
-    /// <summary>Begins the log of a new member of a new cluster.</summary>
+    /// <summary>Creates the WAL for a member of a new cluster.</summary>
     public static LogSummary CreateLog(
         IDisk disk, MemberFiles files, BootstrapSettings bootstrap, string name, LogOptions options)
     {
@@ -26,7 +26,7 @@ internal static class MemberIdentity
     public static ClusterMember[] ToMembers(IEnumerable<InitialMember> members, string token) =>
         [.. members.Select(member => ToMember(member, token)).OrderBy(member => member.Id)];
 
-    /// <summary>What the log of a new cluster begins with for each of them.</summary>
+    /// <summary>The entry that adds a member at the start of a new cluster's log.</summary>
     public static ConfChange ToChange(ClusterMember member) =>
         new(Id: 0, ConfChangeType.AddNode, new NodeId(member.Id), MemberJson.Encode(member));
 

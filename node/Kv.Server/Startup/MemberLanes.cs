@@ -2,8 +2,8 @@ using Kv.Replication;
 
 namespace Kv.Server.Startup;
 
-/// <summary>The threads of a member, but for that of the replica and that of the log, which have their own loops. See
-/// the table of lanes in node/README.md.</summary>
+/// <summary>A member's worker threads (lanes), except the replica and WAL threads, which run their own loops. See the
+/// table of lanes in node/README.md.</summary>
 internal sealed class MemberLanes(Action<string, Exception> onFault) : IDisposable
 {
     public ThreadLane Apply { get; } = new("apply", onFault);
@@ -14,7 +14,7 @@ internal sealed class MemberLanes(Action<string, Exception> onFault) : IDisposab
 
     public ThreadLane Watch { get; } = new("watch", onFault);
 
-    /// <summary>Ends each after what was posted to it; those that feed others first.</summary>
+    /// <summary>Drains and stops each lane, producers before their consumers.</summary>
     public void Dispose()
     {
         Apply.Dispose();

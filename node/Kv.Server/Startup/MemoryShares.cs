@@ -5,29 +5,29 @@ using Kv.Store;
 
 namespace Kv.Server.Startup;
 
-/// <summary>How much of the memory calls may take, where no flag says so. Meant to be met only when the memory is
-/// really about to be used up: etcd takes more for each call, so it would have ended by then.</summary>
+/// <summary>The default memory limits for calls. They should be reached only when memory is nearly exhausted. etcd uses
+/// more memory per call, so it would already have crashed under that load.</summary>
 internal static class MemoryShares
 {
-    // A call takes its stream, two pipes with a block each, and its proposal: some 10 KiB.
+    // A call uses about 10 KiB for its stream, its proposal, and two pipes with one block each.
     private const int CallBytes = 16 * 1024;
 
-    // Half of the memory for the calls themselves, and a quarter for what their requests hold, which is there twice: in
-    // the connection's buffer until it is answered, and in the log.
+    // Per-call overhead may use half of the memory, and request payloads a quarter. Each payload is held twice: in the
+    // connection's buffer until the response is sent, and in the Raft log.
     private const int CallsPart = 2;
     private const int BytesPart = 4;
 
-    // The answer to a write takes shape in one buffer, which grows by doubling, then goes into another and from there
-    // to the connection: so it may be there four times.
+    // A write's response can take four times its size in memory. It is built in a buffer that grows by doubling, copied
+    // to a second buffer, and then copied to the connection.
     private const int AnswerPart = 8;
 
     private const int CallsLeast = 5000;
     private const int RequestsOfLeast = 16;
 
-    /// <summary>Of the container, or of the machine.</summary>
+    /// <summary>The container's memory limit, or else the machine's memory.</summary>
     public static long MemoryBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    /// <summary>How large the answer to a write may be.</summary>
+    /// <summary>The maximum size of the response to a write.</summary>
     public static long AnswerBytesMax => MemoryBytes / AnswerPart;
 
     public static CallBudget ToBudget(RequestLimits limits, long memoryBytes) =>

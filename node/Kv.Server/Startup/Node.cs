@@ -24,22 +24,23 @@ using Log = Kv.Server.Logging.Log;
 
 namespace Kv.Server.Startup;
 
-/// <summary>One node, from its files to its last answer. This is the one place that knows all parts; what it does is
-/// make them, in order, and end them in the opposite order.</summary>
+/// <summary>The composition root of a node. It creates all components in order and shuts them down in reverse order.
+/// </summary>
 internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<int> exit) : IDisposable
 {
-    private const string QuotaName = "v3-applier"; // as etcd calls it
+    private const string QuotaName = "v3-applier"; // etcd's name
     private const int ExitFailed = 1;
     private const int ExitBySigterm = 143;
     private const int ExitBySigint = 130;
 
-    // How many requests may wait to be looked at; what comes then is refused.
+    // The capacity of the replica's request queue. Further requests are rejected.
     private const int WaitingMax = 20_000;
 
-    // A member that was removed goes on for so long, as in etcd: others may have yet to learn of it.
+    // As in etcd, a removed member keeps running for this long, because peers may still need to learn of the removal.
     private static readonly TimeSpan RemovedGrace = TimeSpan.FromSeconds(1);
 
-    // More than any client uses; what HTTP/2 lets one that never reads its answers pile up is bounded by it.
+    // More concurrent streams than any real client uses. It bounds the memory held by a client that never reads its
+    // responses.
     private const int StreamsMax = 100_000;
 
     private readonly CancellationTokenSource _stop = new();
@@ -49,7 +50,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     private IReadOnlyList<GrpcMethod> _methods = [];
     private int _exitCode = ExitFailed;
 
-    /// <summary>Runs until a signal comes or something fails; returns the exit code.</summary>
+    /// <summary>Runs until a signal arrives or the node fails. Returns the exit code.</summary>
     public async Task<int> RunAsync()
     {
         using PosixSignalRegistration sigterm = ExitOn(PosixSignal.SIGTERM, ExitBySigterm);
@@ -60,7 +61,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
-            return _exitCode; // told to stop before it began to serve
+            return _exitCode; // stopped during startup
         }
     }
 
@@ -111,7 +112,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             configuration, member, _tls, inbox, opened.Disk, OnRemoved, OnDamage, OnRefused, observation);
         using var replicated = new ReplicatedMember(
             member, inbox, peerSide.Transport, peerSide.Snapshots, configuration, OnRemoved, OnFault, observation);
-        // On every way out they end before what they answer from.
+        // Declared here so that the servers always stop before the components they use.
         await using PlainServers plainServers = _plainServers;
         WatchHub hub = OpenHub(member, replicated);
         NodeGauges.ConnectWatch(metrics.Watch, hub.Counters);
@@ -226,7 +227,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         Log.Closed(log, self.Name, directory, self.AdvertisePeerUrls, self.AdvertiseClientUrls);
     }
 
-    // Long enough for every request under way; streams that never end by themselves are cut then.
+    // The shutdown grace period. It is long enough for in-flight requests; long-lived streams are closed when it ends.
     private static TimeSpan Grace { get; } = TimeSpan.FromSeconds(1);
 
     private static bool IsInit => Environment.ProcessId == 1;
@@ -304,7 +305,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             self.ListenClientHttpUrls, _tls.Clients, ready, clients.AnswerAsync, budget, _stop.Token);
     }
 
-    // As in etcd, before there is a leader: this is how to see that there is none.
+    // As in etcd, metrics are served before a leader is elected, so that monitoring can see that there is no leader.
     private Task ServeMetricsAsync(
         OpenedMember member,
         ReplicatedMember replicated,
@@ -356,7 +357,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             Log.ServingInsecurely(log, traffic, url.ToString());
     }
 
-    // Metrics have major and minor only; nothing is told as long as the cluster has not agreed on one.
+    // The metric shows only major.minor, and is absent until the cluster has agreed on a version.
     private static void TellVersion(MemberBook members, NodeMetrics metrics)
     {
         if (Version.TryParse(members.Version, out Version? version))
@@ -378,7 +379,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         _stop.Cancel();
     }
 
-    // By what it applied itself, or by what a peer says.
+    // Called when this member applies its own removal, or when a peer reports it.
     private void OnRemoved()
     {
         Log.RemovedMember(log);
@@ -387,30 +388,30 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         _stop.CancelAfter(RemovedGrace);
     }
 
-    // A lane that failed can neither be trusted nor done without: what it was to write may be half written. Nothing
-    // more is acknowledged; the next start finds out from the files what is there.
+    // The node cannot continue after a lane fails, because its data may be half written. Exit at once so that nothing
+    // more is acknowledged. The next start recovers from the files.
     private void OnFault(string lane, Exception fault)
     {
         Log.Failed(log, new InvalidOperationException($"The {lane} loop failed: {fault.Message}", fault));
         exit(ExitFailed);
     }
 
-    // The page that was read is one of many. Nobody can say which others are damaged, and read as something else.
+    // If one page is corrupt, others may be too and could return wrong data unnoticed, so exit.
     private void OnDamage(string place, Exception damage)
     {
         Log.Failed(log, new InvalidOperationException($"{place} found corrupt data: {damage.Message}", damage));
         exit(ExitFailed);
     }
 
-    // The leader's data cannot be taken over, and without it this member is of no use.
+    // The leader's snapshot was rejected, and this member cannot catch up without it.
     private void OnRefused(Exception reason)
     {
         Log.Failed(log, reason);
         exit(ExitFailed);
     }
 
-    /// <summary>What there is before anybody is answered.</summary>
-    /// <param name="Joined">The cluster it is new in; null if it was started before.</param>
+    /// <summary>The components that are opened before the node starts serving.</summary>
+    /// <param name="Joined">The cluster that this member has just joined, or null if it is not joining one.</param>
     private sealed record OpenedNode(
         OpenedMember Member,
         RealDisk Disk,

@@ -7,8 +7,8 @@ using Kv.Store.Watching;
 
 namespace Kv.Server.Startup;
 
-/// <summary>Lets the metrics read what the parts of a node know of themselves: nothing is counted twice, and nothing
-/// is computed unless somebody scrapes.</summary>
+/// <summary>Connects metrics to the state that components already keep. Nothing is counted twice, and values are
+/// computed only on a scrape.</summary>
 internal static class NodeGauges
 {
     public static void Connect(NodeMetrics metrics, OpenedMember member, ReplicaView view, Quota quota)

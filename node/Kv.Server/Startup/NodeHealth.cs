@@ -9,15 +9,15 @@ using Kv.Store;
 
 namespace Kv.Server.Startup;
 
-/// <summary>What the HTTP endpoints want to know, from the parts that know it.</summary>
+/// <summary>Collects the node state that the HTTP endpoints report.</summary>
 internal sealed class NodeHealth(
     ulong memberId, string version, StoreParts store, ReplicaView view, LinearizableReads reads, StoreUpkeep upkeep)
     : INodeHealth
 {
-    /// <summary>The version of a cluster that has none yet.</summary>
+    /// <summary>Reported until the cluster has agreed on a version.</summary>
     public const string Undecided = "not_decided";
 
-    // Any key will do: what matters is that it can be looked for.
+    // The key need not exist; the check only tests that a lookup works.
     private static readonly byte[] ProbeKey = "health"u8.ToArray();
 
     public bool HasLeader => view.Leader != NodeId.None;

@@ -15,7 +15,7 @@ using Kv.Store.Watching;
 
 namespace Kv.Server.Startup;
 
-/// <summary>The services of a node, each given just what it uses.</summary>
+/// <summary>Builds the node's gRPC services and passes each one its dependencies.</summary>
 internal sealed class NodeServices
 {
     private readonly NodeConfiguration _configuration;
@@ -64,7 +64,7 @@ internal sealed class NodeServices
         _headers = new ResponseHeaders(member.ClusterId, member.MemberId, replicated.View, store.Kv);
         var leader = new LeaderCalls(
             replicated.View, store.Members, peers, TimeProvider.System, configuration.Timing.RequestTimeout);
-        // Half of what it may be good for: clocks differ.
+        // A leadership confirmation is safe for one election timeout. Use half of that to allow for clock drift.
         var proof = new LeadershipProof(replicated.View, TimeProvider.System, configuration.Timing.Election / 2);
         ProvenLeadership = new ProvenLeadership(replicated.Inbox, proof);
         _leases = new LeaseDesk(store.Leases, clock, Log, ProvenLeadership, Reads, leader);
@@ -115,7 +115,7 @@ internal sealed class NodeServices
 
     public CallBudget Budget { get; }
 
-    /// <summary>What answers the other members.</summary>
+    /// <summary>The components that serve peer requests.</summary>
     public PeerServices ForPeers => new(Health, _gate, _reconfiguration, _leases, Upkeep, Reads);
 
     private RequestIds RequestIds { get; }

@@ -9,8 +9,8 @@ using Kv.Store.Leases;
 
 namespace Kv.Server.Startup;
 
-/// <summary>The files of a member, opened and brought in step, and the store that is in them. Nothing runs yet but the
-/// lanes, and they have nothing to do.</summary>
+/// <summary>A member's opened and recovered files, and the store in them. At this stage only the lanes are running, and
+/// they are idle.</summary>
 internal sealed class OpenedMember : IDisposable
 {
     private OpenedMember(MemberFiles files, MemberLanes lanes, OpenedLog log, StoreParts store)
@@ -33,12 +33,12 @@ internal sealed class OpenedMember : IDisposable
 
     public ulong ClusterId => Log.Contents.Metadata.ClusterId;
 
-    /// <summary>Opens the member that lives in the data directory, or makes a new one there.</summary>
-    /// <param name="found">Its log, if it was started before.</param>
-    /// <param name="joined">The cluster that a new one becomes part of; null for a new cluster.</param>
-    /// <exception cref="CorruptDataException">The files are damaged or do not belong together.</exception>
-    /// <exception cref="BootstrapException">They hold keys of API v2.</exception>
-    /// <exception cref="IOException">The disk fails, or another process has the files open.</exception>
+    /// <summary>Opens the member in the data directory, or creates a new one there.</summary>
+    /// <param name="found">The existing WAL, if the member has run before.</param>
+    /// <param name="joined">The existing cluster that a new member joins; null for a new cluster.</param>
+    /// <exception cref="CorruptDataException">The files are damaged or inconsistent with each other.</exception>
+    /// <exception cref="BootstrapException">The files contain API v2 keys.</exception>
+    /// <exception cref="IOException">The disk failed, or another process has the files open.</exception>
     public static OpenedMember Open(
         IDisk disk,
         NodeConfiguration configuration,
@@ -131,6 +131,6 @@ internal sealed class OpenedMember : IDisposable
             tokens);
     }
 
-    // A lease must outlive the election of a leader who could keep it alive: one and a half election timeouts.
+    // The minimum TTL is 1.5 election timeouts, so that a lease survives until a new leader can renew it.
     private static long MinimalLease(TimingSettings timing) => (long)Math.Ceiling(1.5 * timing.Election.TotalSeconds);
 }

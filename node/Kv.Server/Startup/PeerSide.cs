@@ -11,8 +11,7 @@ using Kv.Store;
 
 namespace Kv.Server.Startup;
 
-/// <summary>All of a node that has to do with the other members: the way to them, the place where they find this one,
-/// and the list of who they are.</summary>
+/// <summary>A node's peer networking: the transport, the peer server and the peer list.</summary>
 internal sealed class PeerSide : IAsyncDisposable
 {
     private readonly NodeConfiguration _configuration;
@@ -64,13 +63,13 @@ internal sealed class PeerSide : IAsyncDisposable
 
     public SnapshotFiles Snapshots { get; }
 
-    /// <summary>How long connecting to another member may take, as in etcd.</summary>
+    /// <summary>The timeout for connecting to a peer, as in etcd.</summary>
     public static TimeSpan DialTimeout(TimingSettings timing) => TimeSpan.FromSeconds(1) + timing.Election;
 
-    /// <summary>Begins to speak with the members there are, and to listen to them.</summary>
-    /// <param name="told">Whom the cluster named when this member joined it.</param>
-    /// <param name="changed">To be called too whenever something about the members changes.</param>
-    /// <exception cref="IOException">Another process listens there.</exception>
+    /// <summary>Connects to the known peers and starts listening for them.</summary>
+    /// <param name="told">The member list received when this member joined.</param>
+    /// <param name="changed">Called on every membership change.</param>
+    /// <exception cref="IOException">An address is already in use.</exception>
     public async Task StartAsync(
         PeerServices services, IReadOnlyList<ClusterMember> told, Action changed, CancellationToken cancelled)
     {
@@ -86,8 +85,8 @@ internal sealed class PeerSide : IAsyncDisposable
             _configuration.Member.ListenPeerUrls.Select(url => ListenEndPoints.Of(url, _tls.Peers)), cancelled);
     }
 
-    /// <summary>Hands leadership to the voter that has been connected longest, so that nobody has to notice first that
-    /// this member is gone. If none takes it in time, an election will find one.</summary>
+    /// <summary>Transfers leadership to the longest-connected voter before shutdown, so that the cluster need not wait
+    /// for an election timeout. If the transfer times out, a normal election follows.</summary>
     public async Task HandOverAsync(Leadership leadership, CancellationToken cancelled)
     {
         var heir = _member.Store.Members.Members
@@ -104,7 +103,7 @@ internal sealed class PeerSide : IAsyncDisposable
         }
         catch (global::Grpc.Core.RpcException)
         {
-            // It took too long.
+            // The transfer timed out.
         }
     }
 

@@ -2,17 +2,17 @@ using Kv.Server.Peers;
 
 namespace Kv.Server.Startup;
 
-/// <summary>The versions of the cluster and of its files; that of the program is in
-/// <see cref="ProductText.ServerVersion"/>.</summary>
+/// <summary>Cluster and storage versions. For the program's version, see <see cref="ProductText.ServerVersion"/>.
+/// </summary>
 internal static class ProductVersion
 {
-    /// <summary>What a new cluster is set to. The lowest that has all that is written into the log, so that an etcd of
-    /// any version from 3.5 on can take over the data: a cluster's version can be raised later by any member, but
-    /// lowered only by a downgrade of the whole cluster.</summary>
+    /// <summary>The version of a new cluster. It is the lowest version that supports everything kv-node writes to the
+    /// log, so etcd 3.5 or later can take over the data. Raising a cluster version later is easy, but lowering it
+    /// requires a cluster-wide downgrade.</summary>
     public const string InitialCluster = "3.5.0";
 
-    /// <summary>What a cluster may be set to by a member that says it is of this version: its own, or
-    /// <see cref="InitialCluster"/> if that is lower.</summary>
+    /// <summary>The highest cluster version that this member may set: the lower of its announced version and
+    /// <see cref="InitialCluster"/>.</summary>
     public static Version HighestCluster(string announced)
     {
         var most = Version.Parse(InitialCluster);
@@ -21,6 +21,6 @@ internal static class ProductVersion
             : most;
     }
 
-    /// <summary>The format of a page file that does not say which it is.</summary>
+    /// <summary>The storage version assumed for a page file that records none.</summary>
     public const string UnmarkedStorage = "3.5.0";
 }

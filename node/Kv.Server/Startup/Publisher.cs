@@ -9,9 +9,9 @@ using Membershippb;
 
 namespace Kv.Server.Startup;
 
-/// <summary>Tells the cluster, through the log, how this member is called and where its clients find it. Only then does
-/// the member serve: what it can log, it can serve. A lone member gives its cluster the version at once; that of
-/// several is found out by <see cref="Upkeep.VersionMonitor"/>.</summary>
+/// <summary>Publishes this member's name and client URLs through the Raft log. The member serves clients only after
+/// that, because it proves that proposals can commit. A sole member also sets the cluster version at once; in larger
+/// clusters <see cref="Upkeep.VersionMonitor"/> does that.</summary>
 internal sealed class Publisher(
     LoggedRequests log, ReplicaView view, MemberBook members, ulong memberId, MemberSettings settings)
 {
@@ -45,7 +45,7 @@ internal sealed class Publisher(
             stop);
     }
 
-    // What is proposed without a leader is lost, and is only missed when its time has run out.
+    // Wait for a leader first. Without one, the proposal would be dropped and retried only after its timeout.
     private async Task UntilLedAsync(CancellationToken stop)
     {
         using var timer = new PeriodicTimer(LeaderLook);
@@ -65,7 +65,7 @@ internal sealed class Publisher(
             }
             catch (RpcException)
             {
-                // No leader yet, and the proposal's time ran out.
+                // The proposal timed out because there is no leader yet. Retry.
             }
         }
     }

@@ -9,7 +9,7 @@ using Kv.Store;
 
 namespace Kv.Server.Startup;
 
-/// <summary>A member whose log goes on: Raft, its loop, the log lane and the apply lane, wired together.</summary>
+/// <summary>A running replica: Raft, its event loop, the log lane and the apply lane, wired together.</summary>
 internal sealed class ReplicatedMember : IDisposable
 {
     private static readonly TimeSpan ReadRetry = TimeSpan.FromMilliseconds(500);
@@ -75,7 +75,7 @@ internal sealed class ReplicatedMember : IDisposable
 
     public void Start() => _loop.Start();
 
-    /// <summary>Ends the lanes in the order in which they feed each other; what was logged stays logged.</summary>
+    /// <summary>Stops the lanes, producers before their consumers. Entries already in the WAL are kept.</summary>
     public void Dispose()
     {
         _loop.Dispose();

@@ -3,13 +3,13 @@ using Kv.Store;
 
 namespace Kv.Server.Startup;
 
-/// <summary>Stops a member that would drop keys of etcd's API v2, which it does not serve.</summary>
-/// <param name="isOff">Whether the user has agreed to lose them.</param>
+/// <summary>Stops a member that would lose etcd API v2 keys, because kv-node does not serve that API.</summary>
+/// <param name="isOff">Whether the user has agreed to lose those keys.</param>
 internal sealed class V2KeysGuard(bool isOff)
 {
-    /// <param name="keys">Null if there is no record of them.</param>
-    /// <param name="place">What holds them, as the subject of a sentence.</param>
-    /// <exception cref="BootstrapException">There are some.</exception>
+    /// <param name="keys">The v2 keys, or null if none are recorded.</param>
+    /// <param name="place">Where the keys are stored. The error message starts with this text.</param>
+    /// <exception cref="BootstrapException">There are v2 keys.</exception>
     public void RequireNone(V2Keys? keys, string place)
     {
         if (isOff || keys?.First is not { } first)

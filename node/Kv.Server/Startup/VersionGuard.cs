@@ -5,13 +5,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Startup;
 
-/// <summary>Keeps a member from serving a cluster whose version is later than its own: what the others write into the
-/// log by then it might not understand.</summary>
-/// <param name="announced">The version that this member says it is.</param>
+/// <summary>Stops a member whose version is older than the cluster version, because it might not understand the log
+/// entries of the other members.</summary>
+/// <param name="announced">The version that this member reports.</param>
 internal sealed class VersionGuard(string announced, MemberBook members, ILogger log)
 {
-    /// <summary>Whether this member has to stop, which is then logged. To be asked at the start and when the cluster's
-    /// version has changed; any thread.</summary>
+    /// <summary>Logs the reason and returns true if this member must stop. Call this at startup and whenever the
+    /// cluster version changes. Thread-safe.</summary>
     public bool IsTooOld()
     {
         if (!IsTooOld(announced, members.Version, members.Downgrade))
@@ -21,10 +21,10 @@ internal sealed class VersionGuard(string announced, MemberBook members, ILogger
         return true;
     }
 
-    /// <summary>etcd's rule: a member may be older than the cluster only if all are about to become what it
-    /// is.</summary>
-    /// <param name="cluster">Empty if there is none yet.</param>
-    /// <param name="downgrade">The version that a downgrade under way leads to, or null.</param>
+    /// <summary>etcd's rule: a member may be older than the cluster only during a downgrade to that member's version.
+    /// </summary>
+    /// <param name="cluster">The cluster version; empty if it is not set yet.</param>
+    /// <param name="downgrade">The target version of the current downgrade, or null.</param>
     public static bool IsTooOld(string announced, string cluster, string? downgrade)
     {
         bool isKnown = PeerVersion.TryParse(announced, out PeerVersion own);

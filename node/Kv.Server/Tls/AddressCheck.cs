@@ -5,11 +5,11 @@ using Kv.Grpc.Tls;
 
 namespace Kv.Server.Tls;
 
-/// <summary>Whether somebody connects from where its certificate says that it lives. A certificate that names no host
-/// binds to none; one that does was made for a machine, and is of no use to who has stolen it.</summary>
+/// <summary>Checks that a connection's source address matches the SANs in its certificate, so a stolen certificate is
+/// useless on another machine. A certificate without SANs is accepted from any address.</summary>
 internal static class AddressCheck
 {
-    /// <summary>What speaks against it, in etcd's words; null if nothing.</summary>
+    /// <summary>Returns etcd's error text, or null if the address is accepted.</summary>
     public static async Task<string?> FindFaultAsync(
         X509Certificate2 certificate, EndPoint? remote, CancellationToken cancelled)
     {
@@ -44,7 +44,7 @@ internal static class AddressCheck
         return false;
     }
 
-    // Here a wildcard stands for any number of labels, as in etcd: members of a StatefulSet have names of many.
+    // As in etcd, a wildcard here matches any number of DNS labels. StatefulSet pod names have several.
     private static bool Matches(string pattern, string name) => pattern.StartsWith("*.", StringComparison.Ordinal)
         ? name.EndsWith(pattern[1..], StringComparison.OrdinalIgnoreCase)
         : name.Equals(pattern, StringComparison.OrdinalIgnoreCase);
@@ -57,7 +57,7 @@ internal static class AddressCheck
         }
         catch (SocketException)
         {
-            return ""; // nobody knows its name
+            return ""; // the reverse lookup failed
         }
     }
 
@@ -69,7 +69,7 @@ internal static class AddressCheck
         }
         catch (Exception fault) when (fault is SocketException or ArgumentException)
         {
-            return []; // nobody has it, or it is no name
+            return []; // the name is unknown or invalid
         }
     }
 }

@@ -2,13 +2,13 @@ using Kv.Grpc.Tls;
 
 namespace Kv.Server.Tls;
 
-/// <summary>Reads the authorities that are trusted.</summary>
+/// <summary>Reads a bundle of trusted CA certificates.</summary>
 internal static class AuthorityFile
 {
-    /// <exception cref="TlsFileException">It cannot be read, or nobody is named there.</exception>
+    /// <exception cref="TlsFileException">The file is unreadable or contains no certificate.</exception>
     public static TrustAnchors Read(string path, Func<string, byte[]> read) => Parse([TlsFile.Read(path, read)]);
 
-    /// <exception cref="TlsFileException">Nobody is named there.</exception>
+    /// <exception cref="TlsFileException">The file contains no certificate.</exception>
     public static TrustAnchors Parse(IReadOnlyList<TlsFile> files)
     {
         var anchors = new TrustAnchors(files[0].ReadCertificates());

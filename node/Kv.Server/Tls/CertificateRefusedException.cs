@@ -4,13 +4,13 @@ using Kv.Grpc.Tls;
 
 namespace Kv.Server.Tls;
 
-/// <summary>What somebody showed, or that nothing was shown, is not accepted.</summary>
+/// <summary>The remote side's certificate is missing or was rejected.</summary>
 internal sealed class CertificateRefusedException(string message, X509Certificate2? shown)
     : AuthenticationException(message)
 {
     public bool HasCertificate { get; } = shown is not null;
 
-    // Taken now, as the certificate does not outlive the handshake.
+    // Copied now, because the certificate is disposed after the handshake.
     public IReadOnlyList<string> Addresses { get; } =
         shown is null ? [] : [.. CertificateNames.Addresses(shown).Select(address => address.ToString())];
 

@@ -4,12 +4,12 @@ using Kv.Server.Configuration;
 
 namespace Kv.Server.Tls;
 
-/// <summary>Whom to let in, and whom to trust that was called: who comes from a trusted authority, is not revoked, and
-/// is one of those who are allowed. What is said against the others has etcd's words.</summary>
+/// <summary>Validates remote certificates on incoming and outgoing connections. A certificate must chain to a trusted
+/// CA, must not be revoked, and must match the allowed names. Error texts match etcd's.</summary>
 internal sealed class CertificateRules(TlsFiles files)
 {
-    /// <summary>What speaks against a certificate; null if nothing.</summary>
-    /// <param name="chain">Built by the policy of the authorities in <paramref name="now"/>.</param>
+    /// <summary>Returns why the certificate is rejected, or null if it is accepted.</summary>
+    /// <param name="chain">The chain built with the CAs in <paramref name="now"/>.</param>
     public string? FindFault(X509Certificate2 certificate, X509Chain chain, CertificateUse use, TlsSnapshot now)
     {
         string? fault = now.Authorities is null
@@ -20,7 +20,8 @@ internal sealed class CertificateRules(TlsFiles files)
             : $"tls: failed to verify certificate: {fault}";
     }
 
-    /// <summary>What else speaks against one whose authority is known to be trusted; null if nothing.</summary>
+    /// <summary>Checks allowed names and revocation for a certificate whose CA is trusted. Returns the error, or null.
+    /// </summary>
     public string? FindFaultBesides(X509Certificate2 certificate, X509Chain chain, TlsSnapshot now)
     {
         bool isAllowed = files.AllowedNames.Count == 0

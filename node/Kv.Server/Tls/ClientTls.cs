@@ -5,15 +5,15 @@ using Kv.Server.Configuration;
 
 namespace Kv.Server.Tls;
 
-/// <summary>Secures the connections that this node makes to others: it shows its certificate, and trusts who comes from
-/// the trusted authorities, or the system's if none are named, and is made for the host that was called. With
-/// certificates that were made by the nodes themselves anybody is trusted, as there is nobody to vouch.</summary>
+/// <summary>TLS for outgoing connections. The node presents its certificate and verifies the server's host name and CA,
+/// using the system's CAs if none are configured. With auto TLS, every server is trusted, because self-signed
+/// certificates have no common CA.</summary>
 internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsTerms terms)
 {
     private readonly CertificateRules _rules = new(files);
 
-    /// <summary>For one connection to come, by what the files hold now.</summary>
-    /// <param name="host">The name or address that the other's certificate must have been made for.</param>
+    /// <summary>Builds the options for one new connection from the current TLS files.</summary>
+    /// <param name="host">The name or address that the server's certificate must match.</param>
     public SslClientAuthenticationOptions OptionsFor(string host)
     {
         TlsSnapshot now = material.Current();
@@ -25,7 +25,7 @@ internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsTerms t
             EnabledSslProtocols = terms.Versions,
             CipherSuitesPolicy = terms.CipherSuites,
             AllowRenegotiation = false,
-            AllowTlsResume = false, // each connection is to be judged by what is true when it is made
+            AllowTlsResume = false, // verify each connection against the current files
             RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
                 IsTrusted(host, shown as X509Certificate2, chain, errors, now),
         };

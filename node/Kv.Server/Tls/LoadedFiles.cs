@@ -3,10 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tls;
 
-/// <summary>What some files come to, read again when what is in them has changed. Contents are compared, as neither
-/// names nor times tell: Kubernetes replaces a secret by turning a link, and links keep their time. New files that do
-/// not make sense change nothing; they are complained about once, and only when they stay so, as a certificate and its
-/// key cannot be replaced in one step.</summary>
+/// <summary>Caches a value parsed from files and reloads it when they change. It compares contents instead of
+/// timestamps, because Kubernetes updates a Secret by swapping a symlink, and the file's own link keeps its timestamp.
+/// If the new files are invalid, the old value stays in use. The error is logged once, and only if it persists, because
+/// a certificate and its key cannot be replaced atomically.</summary>
 internal sealed class LoadedFiles<T>(
     IReadOnlyList<string> paths, Func<string, byte[]> read, Func<IReadOnlyList<TlsFile>, T> parse)
     where T : class
@@ -18,7 +18,7 @@ internal sealed class LoadedFiles<T>(
 
     public T Value => _value!;
 
-    /// <exception cref="TlsFileException">They make no sense.</exception>
+    /// <exception cref="TlsFileException">The files are unreadable or invalid.</exception>
     public void Load()
     {
         IReadOnlyList<TlsFile> files = ReadAll();
@@ -26,7 +26,7 @@ internal sealed class LoadedFiles<T>(
         _good = Fingerprint(files);
     }
 
-    /// <summary>To be called by one thread at a time.</summary>
+    /// <summary>Reloads the files if they have changed. Not thread-safe.</summary>
     public void Refresh(ILogger log)
     {
         string found = "";

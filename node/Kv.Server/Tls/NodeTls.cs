@@ -5,17 +5,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tls;
 
-/// <summary>All TLS of a node. Each part is null where nothing is secured.</summary>
-/// <param name="Clients">For https:// and unixs:// URLs of clients, of their HTTP, and of metrics.</param>
-/// <param name="Peers">For https:// URLs of peers.</param>
-/// <param name="PeerCalls">For calls to peers.</param>
+/// <summary>A node's TLS setup. Each part is null if that traffic does not use TLS.</summary>
+/// <param name="Clients">For https:// and unixs:// client, client HTTP and metrics listeners.</param>
+/// <param name="Peers">For https:// peer listeners.</param>
+/// <param name="PeerCalls">For outgoing connections to peers.</param>
 internal sealed record NodeTls(IServerTls? Clients, IServerTls? Peers, ClientTls? PeerCalls)
 {
-    /// <summary>How to shake hands with a peer, given its host; null if there is nothing to do that with.</summary>
+    /// <summary>Returns the TLS options for a peer's host. Null if peer TLS is not configured.</summary>
     public Func<string, SslClientAuthenticationOptions>? CallPeer => PeerCalls is null ? null : PeerCalls.OptionsFor;
 
-    /// <summary>Reads the files, and makes those that are to be made.</summary>
-    /// <exception cref="IOException">A file cannot be read or written, or does not hold what it should.</exception>
+    /// <summary>Loads the TLS files, generating self-signed certificates where configured.</summary>
+    /// <exception cref="IOException">A file is invalid, or cannot be read or written.</exception>
     public static NodeTls Load(NodeConfiguration configuration, TimeProvider time, ILogger log)
     {
         TlsSettings settings = configuration.Tls;

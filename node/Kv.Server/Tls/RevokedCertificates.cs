@@ -3,8 +3,8 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Server.Tls;
 
-/// <summary>The serial numbers in revocation lists (RFC 5280 §5). As in etcd, only they count: the file is the
-/// operator's word, and neither the list's signature nor its age is asked for.
+/// <summary>The serial numbers from certificate revocation lists (RFC 5280 §5). As in etcd, a list's signature and
+/// dates are not checked, because the administrator supplied the file.
 /// <code>
 ///   CertificateList ::= SEQUENCE { tbsCertList, signatureAlgorithm, signature }
 ///   tbsCertList     ::= SEQUENCE { version?, algorithm, issuer, thisUpdate, nextUpdate?,
@@ -20,12 +20,12 @@ internal sealed class RevokedCertificates
     {
     }
 
-    /// <exception cref="TlsFileException">It cannot be read, or is no revocation list.</exception>
+    /// <exception cref="TlsFileException">The file is unreadable or is not a revocation list.</exception>
     public static RevokedCertificates Read(string path, Func<string, byte[]> read) =>
         Parse([TlsFile.Read(path, read)]);
 
-    /// <summary>From a file in DER, or in PEM with any number of lists.</summary>
-    /// <exception cref="TlsFileException">It is no revocation list.</exception>
+    /// <summary>Parses a DER file, or a PEM file with any number of lists.</summary>
+    /// <exception cref="TlsFileException">The file is not a revocation list.</exception>
     public static RevokedCertificates Parse(IReadOnlyList<TlsFile> files)
     {
         var revoked = new RevokedCertificates();

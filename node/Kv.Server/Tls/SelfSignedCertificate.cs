@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tls;
 
-/// <summary>A certificate that the node makes for itself, in a folder of the data directory. It is made once, and again
-/// when it is over.</summary>
+/// <summary>The self-signed certificate for auto TLS, stored in the data directory. It is regenerated only if it is
+/// missing or has expired.</summary>
 internal sealed class SelfSignedCertificate(string folder, TimeProvider time, ILogger log)
 {
     private const string ServerUse = "1.3.6.1.5.5.7.3.1";
@@ -19,8 +19,9 @@ internal sealed class SelfSignedCertificate(string folder, TimeProvider time, IL
     private readonly string _certificatePath = Path.GetFullPath(Path.Combine(folder, "cert.pem"));
     private readonly string _keyPath = Path.GetFullPath(Path.Combine(folder, "key.pem"));
 
-    /// <summary>Makes the files if they are not there, and names them in place of those that were not given.</summary>
-    /// <exception cref="IOException">They cannot be written, or what is there makes no sense.</exception>
+    /// <summary>Generates the certificate and key if needed, and returns the settings with their paths filled in.
+    /// </summary>
+    /// <exception cref="IOException">The files cannot be written, or the existing files are invalid.</exception>
     public TlsFiles Complete(TlsFiles files, IEnumerable<NodeUrl> hosts, long years)
     {
         if (!File.Exists(_certificatePath) || !File.Exists(_keyPath) || IsOver())
@@ -47,7 +48,8 @@ internal sealed class SelfSignedCertificate(string folder, TimeProvider time, IL
         DateTimeOffset end = EndOf(now, years);
         using X509Certificate2 certificate = Request(key, hosts).CreateSelfSigned(now, end);
 
-        // Both or none: without a certificate a key is made anew, so the certificate goes first and comes last.
+        // Delete the certificate first and write it last. After a crash in between, both files are regenerated, so they
+        // always match.
         File.Delete(_certificatePath);
         Write(_keyPath, key.ExportECPrivateKeyPem(), OwnerOnly);
         Write(
@@ -75,7 +77,7 @@ internal sealed class SelfSignedCertificate(string folder, TimeProvider time, IL
                 names.AddDnsName(host);
         }
 
-        // It is its own authority, so that a client can be told to trust it, and nobody else's.
+        // Mark it as a CA so that clients can use it as a trust root. Path length 0 forbids subordinate CAs.
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(
             certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(

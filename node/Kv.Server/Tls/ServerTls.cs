@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tls;
 
-/// <summary>Secures the connections that one side makes to this node: clients, or peers.</summary>
+/// <summary>TLS for incoming connections, from either clients or peers.</summary>
 internal sealed class ServerTls(
     TlsFiles files, TlsMaterial material, TlsTerms terms, ILogger log, Action<ILogger, TlsRejection> reject)
     : IServerTls
@@ -50,7 +50,7 @@ internal sealed class ServerTls(
             return options;
 
         options.ClientCertificateRequired = true;
-        options.AllowTlsResume = false; // a ticket would let in who has been revoked meanwhile
+        options.AllowTlsResume = false; // resumption would skip the revocation check
         options.CertificateChainPolicy = now.Authorities?.NewPolicy();
         options.RemoteCertificateValidationCallback = (_, shown, chain, _) =>
             IsWelcome(shown as X509Certificate2, chain, now);

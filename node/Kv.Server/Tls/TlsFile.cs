@@ -3,10 +3,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Server.Tls;
 
-/// <summary>What stands in a file, with its name for messages.</summary>
+/// <summary>A file's content, with its path for error messages.</summary>
 internal sealed record TlsFile(string Path, byte[] Content)
 {
-    /// <exception cref="TlsFileException">It cannot be read.</exception>
+    /// <exception cref="TlsFileException">The file cannot be read.</exception>
     public static TlsFile Read(string path, Func<string, byte[]> read)
     {
         try
@@ -19,8 +19,8 @@ internal sealed record TlsFile(string Path, byte[] Content)
         }
     }
 
-    /// <summary>All certificates, in PEM, that the file holds among whatever else.</summary>
-    /// <exception cref="TlsFileException">One of them is none.</exception>
+    /// <summary>Returns all PEM certificates in the file and ignores other content.</summary>
+    /// <exception cref="TlsFileException">A certificate is malformed.</exception>
     public X509Certificate2Collection ReadCertificates()
     {
         var certificates = new X509Certificate2Collection();

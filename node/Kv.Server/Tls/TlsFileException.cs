@@ -1,7 +1,6 @@
 namespace Kv.Server.Tls;
 
-/// <summary>A file of a certificate, key, authority or revocation list cannot be read, or holds
-/// something else.</summary>
+/// <summary>A certificate, key, CA or revocation list file is unreadable or invalid.</summary>
 internal sealed class TlsFileException(string message, Exception? cause = null) : IOException(message, cause)
 {
     public static TlsFileException Unreadable(string path, Exception cause) => new(

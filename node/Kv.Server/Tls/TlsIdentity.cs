@@ -6,8 +6,8 @@ using Kv.Server.Tokens;
 
 namespace Kv.Server.Tls;
 
-/// <summary>A certificate with its key and with those of its issuers that stand in the same file, which are shown with
-/// it.</summary>
+/// <summary>A certificate, its private key, and the issuer certificates from the same file, which are sent with it in
+/// the handshake.</summary>
 internal sealed class TlsIdentity
 {
     private TlsIdentity(X509Certificate2 certificate, SslStreamCertificateContext context)
@@ -20,12 +20,13 @@ internal sealed class TlsIdentity
 
     public SslStreamCertificateContext Context { get; }
 
-    /// <exception cref="TlsFileException">A file cannot be read, or they do not belong together.</exception>
+    /// <exception cref="TlsFileException">A file cannot be read, or the key does not match the certificate.
+    /// </exception>
     public static TlsIdentity Read(string certificatePath, string keyPath, Func<string, byte[]> read) =>
         Parse([TlsFile.Read(certificatePath, read), TlsFile.Read(keyPath, read)]);
 
-    /// <summary>From the contents of both files, as PEM.</summary>
-    /// <exception cref="TlsFileException">They do not hold what they should, or not together.</exception>
+    /// <summary>Parses a PEM certificate file and a PEM key file.</summary>
+    /// <exception cref="TlsFileException">A file is invalid, or the key does not match the certificate.</exception>
     public static TlsIdentity Parse(IReadOnlyList<TlsFile> files)
     {
         (TlsFile certificateFile, TlsFile keyFile) = (files[0], files[1]);

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tls;
 
-/// <summary>What TLS tells the log; lines that etcd has too have its words.</summary>
+/// <summary>TLS log messages. They use etcd's texts where etcd has the same message.</summary>
 internal static partial class TlsLog
 {
     [LoggerMessage(LogLevel.Information, "starting with client TLS")]

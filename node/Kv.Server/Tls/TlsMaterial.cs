@@ -4,11 +4,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tls;
 
-/// <summary>The files of one side, clients or peers. Who shakes hands looks whether they have changed, a few times a
-/// second at most; the connections that there are stay as they are.</summary>
+/// <summary>The loaded TLS files for either client or peer traffic. Handshakes trigger a rate-limited check for changed
+/// files. Existing connections are not affected by a reload.</summary>
 internal sealed class TlsMaterial
 {
-    // Seldom enough that a storm of handshakes does not read files, often enough that nobody waits for it.
+    // Long enough that a burst of handshakes causes few file reads, and short enough that rotation seems immediate.
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly TimeProvider _time;
@@ -31,10 +31,10 @@ internal sealed class TlsMaterial
         _lookedAt = time.GetTimestamp();
     }
 
-    /// <exception cref="TlsFileException">A file cannot be read or does not hold what it should.</exception>
+    /// <exception cref="TlsFileException">A file is unreadable or invalid.</exception>
     public static TlsMaterial Load(TlsFiles files, TimeProvider time, ILogger log) => new(files, time, log);
 
-    /// <summary>What the files hold now, or held when they last made sense.</summary>
+    /// <summary>Returns the most recent valid contents of the files.</summary>
     public TlsSnapshot Current()
     {
         LookForChanges();
@@ -54,7 +54,7 @@ internal sealed class TlsMaterial
 
     private void LookForChanges()
     {
-        // One looks for all; who comes meanwhile does not wait, and may get what was there before.
+        // Only one thread checks the files. Other threads do not wait for it and may use the previous contents.
         if (_time.GetElapsedTime(Volatile.Read(ref _lookedAt)) < LookInterval || !_looking.TryEnter())
             return;
         try

@@ -2,9 +2,9 @@ using System.Net;
 
 namespace Kv.Server.Tls;
 
-/// <summary>A connection that was not let in, as the log tells it.</summary>
-/// <param name="ServerName">Which host the client asked for; empty if it did not say.</param>
-/// <param name="Certificate">What was not accepted, if it came so far.</param>
+/// <summary>The details logged for a rejected TLS connection.</summary>
+/// <param name="ServerName">The host that the client requested (SNI); empty if it sent none.</param>
+/// <param name="Certificate">The rejected certificate's details, if the client presented one.</param>
 internal sealed record TlsRejection(
     EndPoint? Remote, string ServerName, string Reason, CertificateRefusedException? Certificate = null)
 {
@@ -13,7 +13,7 @@ internal sealed record TlsRejection(
         if (fault is CertificateRefusedException refused)
             return new TlsRejection(remote, serverName, fault.Message, refused.HasCertificate ? refused : null);
 
-        // The outer ones say only that there is an inner one.
+        // Only the innermost exception has a useful message.
         while (fault.InnerException is { } inner)
             fault = inner;
         return new TlsRejection(remote, serverName, fault.Message);

@@ -2,8 +2,8 @@ using Kv.Grpc.Tls;
 
 namespace Kv.Server.Tls;
 
-/// <summary>What the files of a side hold at one time; null where there is no file.</summary>
-/// <param name="Serving">Shown to who connects.</param>
-/// <param name="Calling">Shown when connecting.</param>
+/// <summary>The parsed TLS files at one point in time. A value is null if its file is not configured.</summary>
+/// <param name="Serving">The certificate for incoming connections.</param>
+/// <param name="Calling">The certificate for outgoing connections.</param>
 internal sealed record TlsSnapshot(
     TlsIdentity? Serving, TlsIdentity? Calling, TrustAnchors? Authorities, RevokedCertificates? Revoked);

@@ -4,10 +4,10 @@ using Kv.Server.Configuration;
 
 namespace Kv.Server.Tls;
 
-/// <summary>By which versions and cipher suites to speak.</summary>
+/// <summary>The allowed TLS versions and cipher suites.</summary>
 internal sealed class TlsTerms(TlsSettings settings)
 {
-    // Go does not let these be chosen from either.
+    // The TLS 1.3 suites are always enabled, as in Go.
     private static readonly TlsCipherSuite[] OfTls13 =
     [
         TlsCipherSuite.TLS_AES_128_GCM_SHA256,
@@ -17,7 +17,7 @@ internal sealed class TlsTerms(TlsSettings settings)
 
     public SslProtocols Versions => settings.Versions;
 
-    /// <summary>Null leaves it to the system.</summary>
+    /// <summary>Null uses the system defaults.</summary>
     public CipherSuitesPolicy? CipherSuites { get; } = PolicyOf(settings.CipherSuites);
 
     private static CipherSuitesPolicy? PolicyOf(IReadOnlyList<TlsCipherSuite> suites) =>

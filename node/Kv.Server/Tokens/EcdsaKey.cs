@@ -3,11 +3,11 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>ES256, ES384 and ES512; each has a curve of its own (RFC 7518 §3.4). Locks as in
-/// <see cref="RsaKey"/>.</summary>
+/// <summary>The key for ES256, ES384 and ES512, each of which requires a specific curve (RFC 7518 §3.4). It uses locks
+/// in the same way as <see cref="RsaKey"/>.</summary>
 internal sealed class EcdsaKey : JwtKey
 {
-    // Both numbers side by side, as tokens have it, and not as certificates do.
+    // JWT signatures concatenate r and s, whereas certificates encode them in DER.
     private const DSASignatureFormat Format = DSASignatureFormat.IeeeP1363FixedFieldConcatenation;
 
     private readonly Lock _signing = new();
@@ -72,7 +72,7 @@ internal sealed class EcdsaKey : JwtKey
     {
         try
         {
-            ECParameters whole = key.ExportParameters(includePrivateParameters: true); // fails if there is no more
+            ECParameters whole = key.ExportParameters(includePrivateParameters: true); // throws for a public key
             return ECDsa.Create(new ECParameters { Curve = whole.Curve, Q = whole.Q });
         }
         catch (CryptographicException fault)

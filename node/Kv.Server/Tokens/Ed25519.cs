@@ -3,8 +3,7 @@ using System.Security.Cryptography;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>One key of Ed25519 in the hands of OpenSSL, which .NET itself uses on Linux for all its
-/// cryptography.</summary>
+/// <summary>An Ed25519 key held by OpenSSL, which .NET already uses for all cryptography on Linux.</summary>
 internal sealed partial class Ed25519 : SafeHandle
 {
     public const int KeyBytes = 32;
@@ -13,7 +12,7 @@ internal sealed partial class Ed25519 : SafeHandle
     private const int Type = 1087; // NID_ED25519
     private const string Library = "libcrypto";
 
-    // As the distributions of today have it, and those before them.
+    // The library's file names on current and older Linux distributions.
     private static readonly string[] Files = ["libcrypto.so.3", "libcrypto.so.4", "libcrypto.so.1.1", "libcrypto.so"];
 
     static Ed25519() => NativeLibrary.SetDllImportResolver(typeof(Ed25519).Assembly, static (name, _, _) =>
@@ -27,7 +26,7 @@ internal sealed partial class Ed25519 : SafeHandle
             }
         }
 
-        return 0; // found by the usual way, or not
+        return 0; // fall back to the default search
     });
 
     private Ed25519(nint key, bool canSign)
@@ -49,10 +48,10 @@ internal sealed partial class Ed25519 : SafeHandle
 
     public override bool IsInvalid => handle == 0;
 
-    /// <exception cref="JwtKeyException">There is no OpenSSL that knows Ed25519.</exception>
+    /// <exception cref="JwtKeyException">OpenSSL is missing or does not support Ed25519.</exception>
     public static Ed25519 OfPrivate(byte[] key) => Open(key, canSign: true);
 
-    /// <exception cref="JwtKeyException">There is no OpenSSL that knows Ed25519.</exception>
+    /// <exception cref="JwtKeyException">OpenSSL is missing or does not support Ed25519.</exception>
     public static Ed25519 OfPublic(byte[] key) => Open(key, canSign: false);
 
     public byte[] Sign(byte[] text)

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>EdDSA with Ed25519 (RFC 8032), which .NET has no class for: the work is that of
+/// <summary>The key for EdDSA (RFC 8032). .NET has no Ed25519 support, so it uses the OpenSSL wrapper
 /// <see cref="Ed25519"/>.</summary>
 internal sealed class EdwardsKey : JwtKey
 {
@@ -52,7 +52,7 @@ internal sealed class EdwardsKey : JwtKey
         return RequireSize(bytes);
     }
 
-    // PKCS#8: a version, the algorithm, and an octet string in which lies another one (RFC 8410 §7).
+    // PKCS#8: a version, the algorithm, and the key inside two nested octet strings (RFC 8410 §7).
     public static byte[] ReadPrivate(byte[] content)
     {
         byte[] bytes = [];

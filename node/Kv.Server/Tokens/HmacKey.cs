@@ -2,8 +2,8 @@ using System.Security.Cryptography;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>HS256, HS384 and HS512: the secret is the file given as private key, byte for byte. A public key counts for
-/// nothing.</summary>
+/// <summary>The key for HS256, HS384 and HS512. The secret is the raw content of the private key file. A public key is
+/// ignored.</summary>
 internal sealed class HmacKey : JwtKey
 {
     private readonly byte[] _secret;

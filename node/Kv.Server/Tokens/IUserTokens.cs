@@ -2,18 +2,19 @@ using Kv.Store;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>What clients show in place of their password: <see cref="SimpleTokens"/>, which every member keeps, or
-/// <see cref="SignedTokens"/>, which nobody needs to keep.</summary>
+/// <summary>Issues and validates auth tokens. <see cref="SimpleTokens"/> are stored on every member;
+/// <see cref="SignedTokens"/> are stateless.</summary>
 internal interface IUserTokens : ITokens
 {
-    /// <summary>Whose token it is; false if nobody's, or no longer. Any thread; allocates nothing for a token that was
-    /// seen before.</summary>
+    /// <summary>Finds the token's user. Returns false if the token is invalid or expired. Thread-safe, and does not
+    /// allocate for a token that was seen before.</summary>
     bool TryFind(string token, AuthBook auth, out Caller caller);
 
-    /// <summary>The entry of the log without which the token cannot be known here; 0 if there is none.</summary>
+    /// <summary>The log index that this member must have applied to recognize the token, or 0 if there is none.
+    /// </summary>
     ulong EntryOf(string token);
 
-    /// <summary>A token for a user whose password was right when the auth store had the revision; null if the log has
-    /// to tell all members of it first. Throws with etcd's status if this member cannot sign.</summary>
+    /// <summary>Signs a token for a user whose password was verified at the given auth revision. Returns null if tokens
+    /// must be issued through the Raft log instead. Throws with etcd's status if this member cannot sign.</summary>
     string? Sign(string userName, ulong authRevision);
 }

@@ -11,9 +11,9 @@ internal enum JwtFamily
     Edwards,
 }
 
-/// <summary>A way to sign tokens (RFC 7518 §3.1, RFC 8037 §3.1): those that <c>--auth-token=jwt,sign-method=...</c> of
-/// etcd takes. Which one is meant stands in the flag, and never in a token.</summary>
-/// <param name="KeyBits">The size that the key must have; 0 if any will do.</param>
+/// <summary>A signing algorithm (RFC 7518 §3.1, RFC 8037 §3.1) accepted by etcd's
+/// <c>--auth-token=jwt,sign-method=...</c>. The flag selects the algorithm; a token's header never does.</summary>
+/// <param name="KeyBits">The required key size, or 0 for any.</param>
 internal sealed record JwtAlgorithm(string Name, JwtFamily Family, HashAlgorithmName Hash, int KeyBits = 0)
 {
     private static readonly JwtAlgorithm[] All =
@@ -35,6 +35,6 @@ internal sealed record JwtAlgorithm(string Name, JwtFamily Family, HashAlgorithm
 
     public static IEnumerable<string> Names => All.Select(algorithm => algorithm.Name);
 
-    /// <summary>Null if there is none of the name; upper and lower case matter.</summary>
+    /// <summary>Returns null if the name is unknown. Names are case-sensitive.</summary>
     public static JwtAlgorithm? Find(string name) => Array.Find(All, algorithm => algorithm.Name == name);
 }

@@ -1,20 +1,23 @@
 namespace Kv.Server.Tokens;
 
-/// <summary>The key that tokens are signed and checked with, for one algorithm. Any thread may use it.</summary>
+/// <summary>Signs and verifies tokens with one algorithm. Thread-safe.</summary>
 internal abstract class JwtKey(JwtAlgorithm algorithm)
 {
     public JwtAlgorithm Algorithm => algorithm;
 
-    /// <summary>False if there is only the public half: then tokens can be checked, and others make them.</summary>
+    /// <summary>False if only the public key is configured. The member can then verify tokens but not issue them.
+    /// </summary>
     public abstract bool CanSign { get; }
 
     public abstract byte[] Sign(byte[] text);
 
-    /// <summary>Says no to whatever is no signature; does not throw.</summary>
+    /// <summary>Returns false for a wrong or malformed signature. Never throws.</summary>
     public abstract bool Verifies(byte[] text, byte[] signature);
 
-    /// <summary>Makes a key of the contents of files; null where none was given.</summary>
-    /// <exception cref="JwtKeyException">They hold no such key, or two that do not belong together.</exception>
+    /// <summary>Creates a key from the contents of the key files. Pass null for a file that is not configured.
+    /// </summary>
+    /// <exception cref="JwtKeyException">There is no suitable key, or the public and private keys do not match.
+    /// </exception>
     public static JwtKey Open(JwtAlgorithm algorithm, byte[]? publicKey, byte[]? privateKey) => algorithm.Family switch
     {
         JwtFamily.Hmac => HmacKey.Open(algorithm, privateKey),

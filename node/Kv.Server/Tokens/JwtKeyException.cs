@@ -1,7 +1,7 @@
 namespace Kv.Server.Tokens;
 
-/// <summary>What was given to sign tokens with will not do. The message, in etcd's words where it has some, never
-/// holds any of a key.</summary>
+/// <summary>The JWT options or keys are invalid. The message uses etcd's text where there is one, and never contains
+/// key material.</summary>
 internal sealed class JwtKeyException(string message, Exception? cause = null) : Exception(message, cause)
 {
     public static JwtKeyException Missing => new("auth: missing key data");

@@ -2,7 +2,8 @@ using Kv.Server.Configuration;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>What <c>--auth-token=jwt,sign-method=METHOD,pub-key=FILE,priv-key=FILE,ttl=TIME</c> says.</summary>
+/// <summary>The parsed value of <c>--auth-token=jwt,sign-method=METHOD,pub-key=FILE,priv-key=FILE,ttl=TIME</c>.
+/// </summary>
 internal sealed record JwtSettings(JwtKey Key, TimeSpan Lifetime)
 {
     private const string Method = "sign-method";
@@ -13,9 +14,9 @@ internal sealed record JwtSettings(JwtKey Key, TimeSpan Lifetime)
     private static readonly string[] Known = [Method, PublicKey, PrivateKey, Ttl];
     private static readonly TimeSpan DefaultLifetime = TimeSpan.FromMinutes(5);
 
-    /// <summary>Reads the options that stand after the kind of token.</summary>
-    /// <param name="unknown">Options that mean nothing, which etcd passes over with a warning.</param>
-    /// <exception cref="JwtKeyException">They are not what etcd takes, or a key is not.</exception>
+    /// <summary>Parses the options that follow <c>jwt</c>.</summary>
+    /// <param name="unknown">Receives unknown options, which etcd ignores with a warning.</param>
+    /// <exception cref="JwtKeyException">An option or key is invalid by etcd's rules.</exception>
     public static JwtSettings Read(IEnumerable<string> options, Func<string, byte[]> read, List<string> unknown)
     {
         Dictionary<string, string> given = Split(options);

@@ -4,13 +4,13 @@ using System.Text;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>Keys as PEM has them: PKCS#1, PKCS#8 or SEC 1 for private ones; PKIX, PKCS#1 or a certificate for public
-/// ones.</summary>
+/// <summary>Reads PEM keys. A private key can be PKCS#1, PKCS#8 or SEC 1. A public key can be PKIX, PKCS#1 or a
+/// certificate.</summary>
 internal static class KeyFile
 {
     private const string Certificate = "CERTIFICATE";
 
-    /// <summary>Makes a public key ready of what a file holds, by one of two ways.</summary>
+    /// <summary>Imports a public key from a file that holds either the key or a certificate.</summary>
     public static void ReadPublic<TKey>(
         TKey key, byte[] content, Action<TKey, X509Certificate2> takeCertificate)
         where TKey : AsymmetricAlgorithm => Read(content, text =>
@@ -28,8 +28,8 @@ internal static class KeyFile
     public static void ReadPrivate(AsymmetricAlgorithm key, byte[] content) =>
         Read(content, text => key.ImportFromPem(text));
 
-    /// <summary>Hands on the text of a file that holds PEM.</summary>
-    /// <exception cref="JwtKeyException">It holds none, or not what is looked for.</exception>
+    /// <summary>Passes the text of a PEM file to the parser.</summary>
+    /// <exception cref="JwtKeyException">The file is not PEM or does not hold the expected key.</exception>
     public static void Read(byte[] content, Action<string> parse)
     {
         string text = Encoding.Latin1.GetString(content);

@@ -7,13 +7,12 @@ using Hashing = BCrypt.Net.BCrypt;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>Hashes passwords and compares them with hashes, which takes long by design: with cost 10, a twentieth of a
-/// second. So it has threads of its own, at most half as many as there are processors, which give way to all other
-/// work; nobody who reads or writes keys waits for those who log in. Who comes when too many wait is refused at
-/// once.</summary>
+/// <summary>Hashes and verifies passwords. bcrypt is slow by design (about 50 ms at cost 10), so it runs on dedicated
+/// low-priority threads, one per two processors. Logins therefore do not delay reads and writes. If the queue is full,
+/// requests are rejected at once.</summary>
 internal sealed class PasswordLane : IDisposable
 {
-    // bcrypt takes no more of a password; Go's refuses longer ones, when they are to be hashed.
+    // bcrypt uses only the first 72 bytes. Go's implementation refuses to hash longer passwords.
     private const int PasswordBytesMax = 72;
 
     private const int WaitingPerThread = 64;
@@ -22,7 +21,7 @@ internal sealed class PasswordLane : IDisposable
     private readonly int _cost;
     private readonly string _nobodys;
 
-    /// <param name="cost">For new hashes: so many rounds as two to this.</param>
+    /// <param name="cost">The bcrypt cost for new hashes: 2^cost rounds.</param>
     public PasswordLane(int cost)
         : this(cost, Math.Max(1, Environment.ProcessorCount / 2), WaitingPerThread)
     {
@@ -37,8 +36,8 @@ internal sealed class PasswordLane : IDisposable
             new Thread(Run) { IsBackground = true, Name = $"passwords-{index}" }.Start();
     }
 
-    /// <summary>The hash, as it is logged: bcrypt's text in base64. Throws with etcd's status if the password is too
-    /// long, or too many wait.</summary>
+    /// <summary>Returns the bcrypt hash in base64, the form used in Raft entries. Throws with etcd's status if the
+    /// password is too long or the queue is full.</summary>
     public Task<string> HashAsync(string password, CancellationToken cancelled)
     {
         if (Encoding.UTF8.GetByteCount(password) > PasswordBytesMax)
@@ -47,15 +46,15 @@ internal sealed class PasswordLane : IDisposable
             () => Convert.ToBase64String(Encoding.ASCII.GetBytes(Hashing.HashPassword(password, _cost))), cancelled);
     }
 
-    /// <summary>Whether the password is the one that was hashed. A hash of nobody, null, costs the same time: from how
-    /// long the answer takes, nobody learns which users there are.</summary>
+    /// <summary>Whether the password matches the hash. Pass a null hash for an unknown user: the check takes just as
+    /// long, so timing does not reveal which users exist.</summary>
     public Task<bool> IsRightAsync(string password, string? hash, CancellationToken cancelled) =>
         Enqueue(() => Verify(password, hash ?? _nobodys) && hash is not null, cancelled);
 
-    /// <summary>Ends the threads when they are done with what waits.</summary>
+    /// <summary>Lets the threads exit after they finish the queued work.</summary>
     public void Dispose() => _waiting.CompleteAdding();
 
-    // What was stored is no hash if the log of a foreign program said so: then no password is right.
+    // The stored hash may be malformed if another program wrote it. No password matches in that case.
     private static bool Verify(string password, string hash)
     {
         try
@@ -80,7 +79,7 @@ internal sealed class PasswordLane : IDisposable
         return hasRoom ? done.Task : throw Refusal.ToException(KvError.TooManyRequests);
     }
 
-    // Who has gone is not worked for.
+    // Skips the work if the caller has cancelled.
     private static void Finish<T>(TaskCompletionSource<T> done, Func<T> work, CancellationToken cancelled)
     {
         if (cancelled.IsCancellationRequested)

@@ -3,9 +3,9 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>RS256 to PS512. Signing and checking have an object each, and a lock each, as .NET promises nothing of
-/// objects that threads share: who logs in, which takes a millisecond, keeps nobody waiting whose token is
-/// checked.</summary>
+/// <summary>The key for RS256 through PS512. .NET's RSA objects are not guaranteed to be thread-safe, so they need
+/// locks. Signing and verifying use separate objects and locks, so that signing (about 1 ms per login) does not delay
+/// verification.</summary>
 internal sealed class RsaKey : JwtKey
 {
     private readonly Lock _signing = new();
@@ -67,7 +67,7 @@ internal sealed class RsaKey : JwtKey
     {
         try
         {
-            RSAParameters whole = key.ExportParameters(includePrivateParameters: true); // fails if there is no more
+            RSAParameters whole = key.ExportParameters(includePrivateParameters: true); // throws for a public key
             return RSA.Create(new RSAParameters { Modulus = whole.Modulus, Exponent = whole.Exponent });
         }
         catch (CryptographicException fault)

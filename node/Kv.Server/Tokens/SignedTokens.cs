@@ -7,17 +7,18 @@ using Kv.Store;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>Tokens as etcd's <c>--auth-token=jwt</c> makes them. Whoever has the key can check one, so they outlive
-/// restarts and are good at every member; and since they bear the revision of the auth store, any change of users or
-/// roles makes them old.
-/// <para>Checking a signature costs what a small request does, so a token that was good once is remembered. What can
-/// change about it, that it ends, is looked at each time.</para></summary>
+/// <summary>JWT tokens, compatible with etcd's <c>--auth-token=jwt</c>. Verifying one needs only the key, so tokens
+/// survive restarts and work on every member. They contain the auth revision, so any change to users or roles makes
+/// them stale.
+/// <para>Verifying a signature costs as much as a small request, so verified tokens are cached. Expiry is still checked
+/// on every use.</para></summary>
 internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider time) : IUserTokens
 {
-    // More than clients of one member hold at once; with those of all users it may be forgotten and checked again.
+    // The cache size, which exceeds the number of tokens normally in use on one member. An evicted token is simply
+    // verified again.
     private const int KnownMax = 4096;
 
-    // A name of a user can be long, but headers of that size are not taken by etcd's clients.
+    // This allows for long user names. etcd's clients do not accept headers of this size anyway.
     private const int TokenLettersMax = 16 * 1024;
 
     private const int Parts = 3;
@@ -27,7 +28,7 @@ internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider t
 
     private readonly ConcurrentDictionary<string, TokenClaims> _known = new(StringComparer.Ordinal);
 
-    /// <summary>How many are remembered.</summary>
+    /// <summary>The number of cached tokens.</summary>
     public int KnownCount => _known.Count;
 
     public bool TryFind(string token, AuthBook auth, out Caller caller)
@@ -67,8 +68,8 @@ internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider t
     {
     }
 
-    // The signature comes first, and by our algorithm: what a stranger wrote is not looked at, least of all for which
-    // algorithm it wishes.
+    // Verifies the signature with the configured algorithm before parsing anything. Unverified content is never
+    // trusted, especially its "alg" header.
     private TokenClaims? Verify(string token)
     {
         if (token.Length > TokenLettersMax || token.AsSpan().ContainsAnyExcept(Letters))
@@ -91,7 +92,7 @@ internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider t
         return true;
     }
 
-    // Those in use come back, at the price of one signature each.
+    // A full cache is cleared. Each token still in use then costs one more signature check.
     private void Remember(string token, TokenClaims claims)
     {
         if (_known.Count >= KnownMax)

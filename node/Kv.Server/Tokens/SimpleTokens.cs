@@ -5,31 +5,32 @@ using Kv.Store;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>Tokens as etcd's <c>--auth-token=simple</c> makes them: 16 random letters, a dot, and the index of the log
-/// entry before the one that introduced the token. Every member keeps them in memory, for a while that each use there
-/// extends, and they are gone after a restart: clients ask for a new one.</summary>
+/// <summary>Tokens compatible with etcd's <c>--auth-token=simple</c>: 16 random letters, a dot, and the log index just
+/// before the entry that issued the token. Each member keeps them in memory with a sliding expiry. A restart loses
+/// them, and clients then log in again.</summary>
 internal sealed class SimpleTokens(TimeProvider time, TimeSpan lifetime) : IUserTokens
 {
     private const int Letters = 16;
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
-    // Those that ended are looked for so often in a lifetime, as it takes a look at all.
+    // Removing expired tokens scans all tokens, so it happens at most this many times per token lifetime.
     private const int SweepsPerLifetime = 8;
 
-    // Uses one after another extend it once: noting each would have all processors wait for the same line of memory.
+    // The last-use time is updated at most this many times per lifetime. Updating it on every use would cause cache
+    // line contention.
     private const int UsesPerLifetime = 1000;
 
     private readonly TimeSpan _useInterval = lifetime / UsesPerLifetime;
 
     private readonly ConcurrentDictionary<string, Holder> _holders = new(StringComparer.Ordinal);
 
-    // The apply lane's, which alone adds.
+    // Used only by the apply lane, which is the only caller of Add.
     private long _sweptAt = time.GetTimestamp();
 
-    /// <summary>How many there are, with those that ended and have yet to be forgotten.</summary>
+    /// <summary>The number of stored tokens, including expired ones that have not been removed yet.</summary>
     public int Count => _holders.Count;
 
-    /// <summary>The random part of a new token; the index is added when it is applied.</summary>
+    /// <summary>The random part of a new token. The index is appended when the entry is applied.</summary>
     public static string NewPrefix() => RandomNumberGenerator.GetString(Alphabet, Letters);
 
     public void Add(string token, string userName)
@@ -42,14 +43,14 @@ internal sealed class SimpleTokens(TimeProvider time, TimeSpan lifetime) : IUser
     public bool TryFind(string token, AuthBook auth, out Caller caller)
     {
         caller = default;
-        ulong revision = auth.Revision; // before: what changes after it counts as a change
+        ulong revision = auth.Revision; // read first, so that a concurrent change is detected
         if (Find(token) is not { } userName)
             return false;
         caller = new Caller(userName, revision);
         return true;
     }
 
-    /// <summary>Whose token it is; null if nobody's, or no longer.</summary>
+    /// <summary>Returns the token's user, or null if the token is unknown or expired.</summary>
     public string? Find(string token)
     {
         if (!_holders.TryGetValue(token, out Holder? holder))
@@ -73,7 +74,7 @@ internal sealed class SimpleTokens(TimeProvider time, TimeSpan lifetime) : IUser
 
     public string? Sign(string userName, ulong authRevision) => null;
 
-    /// <summary>Takes all tokens from a user that was deleted or has a new password.</summary>
+    /// <summary>Revokes all tokens of a user who was deleted or whose password changed.</summary>
     public void Drop(string userName)
     {
         foreach ((string token, Holder holder) in _holders)

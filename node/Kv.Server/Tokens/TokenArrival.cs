@@ -5,15 +5,15 @@ using Kv.Store;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>Whoever was given a token by one member may show it to another that has yet to apply the entry which
-/// introduced it. Such a call is held until the entry has come, as in etcd; if that takes too long, or if the token
-/// only looks so, it is refused like any other that nobody knows.</summary>
+/// <summary>Delays a call until this member has applied the entry that issued its token, as etcd does. The client may
+/// have obtained the token from a member that is further ahead. If the wait times out or the token is forged, the call
+/// fails with the usual invalid-token error.</summary>
 internal sealed class TokenArrival(
     AuthBook auth, IUserTokens tokens, ReplicaView view, TimeProvider time, TimeSpan patience)
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(2);
 
-    /// <summary>What a call has to wait for; null if it can begin.</summary>
+    /// <summary>Returns a task that the call must await first, or null if it can start now.</summary>
     public Task? Hold(GrpcCall call)
     {
         if (!auth.IsEnabled || Gate.TokenOf(call) is not { } token)

@@ -3,22 +3,24 @@ using System.Text.Json;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>What a signed token says: who, by which revision of the auth store, and until when. A token is
+/// <summary>The claims of a JWT: the user, the auth revision and the validity period. A token has the form
 /// <code>
-/// base64url({"alg":"RS256","typ":"JWT"}) . base64url({"exp":...,"revision":...,"username":...}) . base64url(signature)
+/// base64url({"alg":"RS256","typ":"JWT"})
+///   . base64url({"exp":...,"revision":...,"username":...})
+///   . base64url(signature)
 /// </code>
-/// and what is signed is all that stands before the second dot (RFC 7515 §3).</summary>
-/// <param name="NotBefore">In seconds since 1970; 0 if not said, as with <paramref name="End"/>.</param>
+/// The signature covers everything before the second dot (RFC 7515 §3).</summary>
+/// <param name="NotBefore">Unix seconds, or 0 if absent. The same holds for <paramref name="End"/>.</param>
 internal sealed record TokenClaims(string UserName, ulong Revision, double NotBefore, double End)
 {
-    /// <summary>Ends with the second named, not after it.</summary>
+    /// <summary>The expiry time is exclusive: the token is already invalid at that second.</summary>
     public bool AreValidAt(DateTimeOffset time)
     {
         double now = (time - DateTimeOffset.UnixEpoch).TotalSeconds;
         return (End == 0 || now < End) && now >= NotBefore;
     }
 
-    /// <summary>What is to be signed for a token, without the last dot.</summary>
+    /// <summary>The text to sign: the encoded header and claims, joined by a dot.</summary>
     public string ToText(JwtAlgorithm algorithm)
     {
         byte[] header = Write(json =>
@@ -35,8 +37,8 @@ internal sealed record TokenClaims(string UserName, ulong Revision, double NotBe
         return $"{Base64Url.EncodeToString(header)}.{Base64Url.EncodeToString(claims)}";
     }
 
-    /// <summary>Reads the two parts of a token whose signature is right; null if they are not what etcd
-    /// takes.</summary>
+    /// <summary>Parses the header and claims of a token whose signature is verified. Returns null if etcd would reject
+    /// them.</summary>
     public static TokenClaims? Parse(JwtAlgorithm algorithm, string header, string claims)
     {
         try

@@ -1,4 +1,4 @@
 namespace Kv.Server.Tokens;
 
-/// <summary>By what users are known: passwords when they come, tokens from then on.</summary>
+/// <summary>The authentication components: password checks for login, and tokens for later calls.</summary>
 internal sealed record UserLogins(IUserTokens Tokens, PasswordLane Passwords);

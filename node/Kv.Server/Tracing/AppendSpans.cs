@@ -4,9 +4,8 @@ using Kv.Replication;
 
 namespace Kv.Server.Tracing;
 
-/// <summary>A span, <c>append</c>, for each batch of entries that this member makes durable, with the indexes it
-/// holds. Each is a trace of its own: entries bring no trace with them, since their bytes between members are etcd's.
-/// The log lane's.</summary>
+/// <summary>Creates an <c>append</c> span, tagged with the index range, for each batch written to the WAL. Each span
+/// starts a new trace, because etcd's peer protocol cannot carry trace context. Used only by the log lane.</summary>
 internal sealed class AppendSpans : ITurnObserver
 {
     private const string Name = "append";

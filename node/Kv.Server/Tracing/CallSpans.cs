@@ -6,15 +6,15 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Server.Tracing;
 
-/// <summary>One span for each call, as OpenTelemetry's conventions for RPC name it and what it tells: never what is in
-/// requests and answers, nor who the user is. A client that sends the header <c>traceparent</c> finds the span in its
-/// own trace (W3C Trace Context).</summary>
+/// <summary>Creates one span per call, following OpenTelemetry's RPC conventions. Spans never contain request data,
+/// response data or user names. If the client sends a W3C <c>traceparent</c> header, the span joins the client's trace.
+/// </summary>
 internal static class CallSpans
 {
     private const string ParentHeader = "traceparent";
     private const string StateHeader = "tracestate";
 
-    // What everybody must be able to pass on (W3C Trace Context §3.3.1.5); longer ones are of no use here.
+    // The tracestate length that every vendor must propagate (W3C Trace Context §3.3.1.5). Longer values are ignored.
     private const int StateLettersMax = 512;
 
     public static Activity? Begin(GrpcCall call)
@@ -66,7 +66,7 @@ internal static class CallSpans
         span.SetTag("network.peer.port", number);
     }
 
-    // By the same conventions; the others say that the client asked for what cannot be.
+    // The codes that OpenTelemetry's conventions treat as server errors. The other error codes are the client's fault.
     private static bool IsFaultOfServer(StatusCode code) => code is StatusCode.Unknown
         or StatusCode.DeadlineExceeded
         or StatusCode.Unimplemented

@@ -6,7 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tracing;
 
-/// <summary>What a node exports, from when it has something to tell until its parts end.</summary>
+/// <summary>Runs the node's OTLP export of traces and metrics. It must be disposed before the components it reads.
+/// </summary>
 internal sealed class NodeTelemetry : IDisposable
 {
     private const string Nowhere = "none";
@@ -16,7 +17,7 @@ internal sealed class NodeTelemetry : IDisposable
 
     private NodeTelemetry(TelemetryExport export, NodeMetrics metrics) => (_export, _metrics) = (export, metrics);
 
-    /// <summary>Null if nothing is to be exported.</summary>
+    /// <summary>Returns null if export is disabled.</summary>
     public static NodeTelemetry? Start(TelemetrySettings settings, NodeMetrics metrics, ILogger log) =>
         settings.IsOn ? StartExport(settings, metrics, log) : null;
 
@@ -24,11 +25,11 @@ internal sealed class NodeTelemetry : IDisposable
     {
         _export.Dispose();
 
-        // What the instruments read is about to go, and an export that hung might yet ask for it.
+        // Dispose the instruments too, so that a hung export cannot read components that are about to be disposed.
         _metrics.Dispose();
     }
 
-    // A method of its own, as the runtime loads what a method uses before it runs it.
+    // A separate method, so that the runtime loads the exporter assemblies only if export is enabled.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static NodeTelemetry StartExport(TelemetrySettings settings, NodeMetrics metrics, ILogger log)
     {
@@ -43,7 +44,7 @@ internal sealed class NodeTelemetry : IDisposable
             metrics);
     }
 
-    // Neither the user nor the query of the URL: they may be secrets.
+    // Omits the URL's user info and query, which may contain secrets.
     private static string Describe(OtlpTarget? target) =>
         target?.Endpoint.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped)
         ?? Nowhere;

@@ -1,7 +1,7 @@
 namespace Kv.Server.Tracing;
 
-/// <summary>By what spans of different members can be put together: the place in the log is the same on all of
-/// them.</summary>
+/// <summary>Span tags for the Raft term and index. These are the same on all members, so they correlate spans across
+/// members.</summary>
 internal static class RaftTags
 {
     public const string Term = "kv.raft.term";

@@ -3,12 +3,12 @@ using Kv.Store;
 
 namespace Kv.Server.Tracing;
 
-/// <summary>A request that only reads, as a span below that of its call, from when it was found to be in order until
-/// its answer is ready to be sent; how fast that is taken is the client's affair, but for a stream of messages.
+/// <summary>The child span of a read-only call. It runs from validation until the response is ready. Sending depends on
+/// the client's speed and is excluded, except for RangeStream.
 /// <code>
 /// etcdserverpb.KV/Range          the call
-/// └─ range                       (range_stream, txn)
-///    └─ read_index               waits for the leader, if there is one to be asked
+/// └─ range                       (or range_stream, txn)
+///    └─ read_index               the ReadIndex round, if one is needed
 /// </code></summary>
 internal static class ReadSpan
 {
@@ -19,8 +19,8 @@ internal static class ReadSpan
     private const string Serializable = "kv.read.serializable";
     private const string Bytes = "kv.read.bytes";
 
-    /// <summary>Null if the span of the call is not exported. To be disposed, which ends it if nothing else
-    /// did.</summary>
+    /// <summary>Returns null if the call is not sampled. Dispose the span, which ends it if End was not called.
+    /// </summary>
     public static Activity? Begin(string name, bool isSerializable)
     {
         Activity? span = Spans.BeginChild(name);
@@ -28,7 +28,7 @@ internal static class ReadSpan
         return span;
     }
 
-    /// <param name="bytes">Of the answer; null if it is not known yet.</param>
+    /// <param name="bytes">The response size, or null if it is not known yet.</param>
     public static void End(Activity? span, KvError error, long? bytes = null)
     {
         if (span is null)

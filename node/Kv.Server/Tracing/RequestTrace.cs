@@ -5,28 +5,28 @@ using Kv.Store;
 
 namespace Kv.Server.Tracing;
 
-/// <summary>What becomes of one request that goes through the log, as spans below that of its call:
+/// <summary>Traces one proposal as child spans of its call:
 /// <code>
 /// etcdserverpb.KV/Put            the call
-/// └─ put                         from when it is proposed until its outcome is known here
-///    ├─ propose                  on its way through log and followers, until it is committed
-///    └─ apply                    it changes the store
+/// └─ put                         from the proposal until this member knows the result
+///    ├─ propose                  WAL write and replication, until the commit
+///    └─ apply                    applying the entry to the store
 /// </code>
-/// They are made when all is over, of moments that were noted on the way, so that no lane makes spans.</summary>
+/// The spans are created afterwards from recorded timestamps, so the lanes never create them.</summary>
 internal sealed class RequestTrace : IProposalTrace
 {
     private readonly Activity _parent;
     private readonly DateTime _begunUtc = TimeProvider.System.GetUtcNow().UtcDateTime;
     private readonly long _begunAt = Stopwatch.GetTimestamp();
 
-    // Written by the apply lane before it tells the outcome, read after that.
+    // The apply lane writes these before it completes the proposal, and they are read only afterwards.
     private long _applyingAt;
     private ulong _term;
     private ulong _index;
 
     private RequestTrace(Activity parent) => _parent = parent;
 
-    /// <summary>Null if the span of the call is not exported.</summary>
+    /// <summary>Returns null if the call is not sampled.</summary>
     public static RequestTrace? Of(Activity? call) =>
         call is { IsAllDataRequested: true } ? new RequestTrace(call) : null;
 
@@ -71,7 +71,7 @@ internal sealed class RequestTrace : IProposalTrace
     private static Activity? Begin(string name, ActivityContext parent, DateTime start) =>
         Spans.Source.StartActivity(name, ActivityKind.Internal, parent, tags: null, links: null, start);
 
-    // The frequent ones as etcd's spans are called, the rare ones in the same manner.
+    // Common requests use etcd's span names. Other requests follow the same pattern.
     private static string NameOf(int field) => field switch
     {
         LoggedRequest.PutField => "put",

@@ -10,12 +10,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Upkeep;
 
-/// <summary>Gives history up as <c>--auto-compaction-mode</c> and <c>--auto-compaction-retention</c> say. Only the
-/// leader does, but all members keep count, so that a new leader need not begin anew.</summary>
+/// <summary>Compacts history according to <c>--auto-compaction-mode</c> and <c>--auto-compaction-retention</c>. Only
+/// the leader proposes compactions, but all members sample revisions, so a new leader does not have to start over.
+/// </summary>
 internal sealed class AutoCompactor(
     AutoCompaction rule, MvccStore store, ReplicaView view, LoggedRequests requests, TimeProvider time, ILogger log)
 {
-    // How often the rule by revisions is looked at; the same in etcd.
+    // The check interval in revision mode, as in etcd.
     private static readonly TimeSpan RevisionInterval = TimeSpan.FromMinutes(5);
 
     /// <summary>Returns when the node stops.</summary>
@@ -73,7 +74,7 @@ internal sealed class AutoCompactor(
         }
         catch (RpcException refused)
         {
-            // Somebody else compacted further, or there is no leader now: the next round sees.
+            // The revision is already compacted, or there is no leader. The next round tries again.
             Log.FailedAutoCompaction(log, revision, refused.Status.Detail);
             return false;
         }

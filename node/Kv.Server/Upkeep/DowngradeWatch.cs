@@ -10,9 +10,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Upkeep;
 
-/// <summary>On the leader, ends a downgrade once all members are of the version that it leads to, as etcd's monitor
-/// does.</summary>
-/// <param name="interval">Between two looks; null if nobody is to look.</param>
+/// <summary>On the leader, ends a downgrade once all members run the target version, as etcd's monitor does.</summary>
+/// <param name="interval">The time between checks; null disables them.</param>
 internal sealed class DowngradeWatch(
     MemberVersions versions,
     MemberBook members,
@@ -38,7 +37,7 @@ internal sealed class DowngradeWatch(
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 
@@ -58,7 +57,7 @@ internal sealed class DowngradeWatch(
         }
         catch (RpcException)
         {
-            // Leads no more; whoever does will see it too.
+            // This member lost leadership. The next leader ends the downgrade.
         }
     }
 }

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Upkeep;
 
-/// <summary>Tells the log who leads, as far as this member knows. Looks a few times a second: whoever led for less is
-/// no news.</summary>
+/// <summary>Logs leader changes. It polls several times a second, so a very short-lived leader may be missed.
+/// </summary>
 internal sealed class LeaderNews(ReplicaView view, ulong memberId, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
@@ -26,11 +26,11 @@ internal sealed class LeaderNews(ReplicaView view, ulong memberId, TimeProvider 
         }
         catch (OperationCanceledException)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 
-    /// <summary>One look. To be called before the loop runs, and by the loop.</summary>
+    /// <summary>Logs the leader if it has changed. Call this only from the loop or before the loop starts.</summary>
     public void Look()
     {
         TermView now = view.Now;

@@ -10,10 +10,10 @@ using LeaseCheckpoint = Kv.Store.Leases.LeaseCheckpoint;
 
 namespace Kv.Server.Upkeep;
 
-/// <summary>Revokes, through the log, the leases that have ended, as long as this member leads; and tells the clock of
-/// leases when it begins and ceases to lead. Its loop is the clock's one lane, and does not wait for the revoking.
-/// <para>Others may have elected another leader, at whom the leases are kept alive, and this member be the last to
-/// learn of it. So it proves first that it leads, and what it then proposes counts in that term only.</para></summary>
+/// <summary>On the leader, proposes the revocation of expired leases. It also notifies the lease clock when this member
+/// gains or loses leadership. Only this loop drives the clock, and it does not wait for revocations to finish.
+/// <para>A deposed leader may not know yet that clients are renewing their leases on a new leader. So it confirms its
+/// leadership first, and its proposals are valid only in that term.</para></summary>
 internal sealed class LeaseKeeper(
     LeaseClock clock,
     AuthBook auth,
@@ -23,17 +23,19 @@ internal sealed class LeaseKeeper(
     TimeSpan electionTimeout,
     Observation observation)
 {
-    // How many requests to revoke are under way at once, as in etcd.
+    // The limit on concurrent revocations, as in etcd.
     private const int ParallelMax = 16;
 
-    // A new leader is to be ready for those who keep leases alive as soon as they find it; to look is cheap.
+    // Leadership is checked this many times per expiry pass. The check is cheap, and a new leader must accept renewals
+    // as soon as clients reach it.
     private const int LooksPerPass = 5;
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
     private readonly List<long> _expired = [];
     private readonly List<LeaseCheckpoint> _checkpoints = [];
 
-    /// <summary>Takes notice of who leads; also done by the loop. To be called before the loop runs.</summary>
+    /// <summary>Promotes or demotes the lease clock if leadership has changed. Call this only from the loop or before
+    /// the loop starts.</summary>
     public void NoticeLeadership()
     {
         ulong term = leadership.Term;
@@ -45,7 +47,7 @@ internal sealed class LeaseKeeper(
             clock.Demote();
     }
 
-    /// <summary>Returns when the node stops; what is under way then ends by itself.</summary>
+    /// <summary>Returns when the node stops, without waiting for pending revocations.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         using var timer = new PeriodicTimer(Interval, time);
@@ -57,18 +59,19 @@ internal sealed class LeaseKeeper(
                 NoticeLeadership();
                 if (look % LooksPerPass != 0 || !underWay.IsCompleted)
                     continue;
-                await underWay; // so that a fault of it is one of this loop
+                await underWay; // rethrows any exception in this loop
                 if (await TryTakeAsync() is not 0 and var term)
                     underWay = CarryOutAsync(term, stop);
             }
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 
-    /// <summary>Finds out what is to be done. Returns the term that this is for, or 0 for nothing.</summary>
+    /// <summary>Collects expired leases and due checkpoints. Returns the term they belong to, or 0 if there is nothing
+    /// to do.</summary>
     private async ValueTask<ulong> TryTakeAsync()
     {
         ulong term = clock.Term;
@@ -88,7 +91,7 @@ internal sealed class LeaseKeeper(
             new ParallelOptions { MaxDegreeOfParallelism = ParallelMax },
             async (id, _) =>
             {
-                // The others are for whoever leads then.
+                // If leadership was lost, leave the remaining leases to the next leader.
                 if (leadership.Term == term && !stop.IsCancellationRequested)
                     await RevokeAsync(id, term);
             });
@@ -96,12 +99,12 @@ internal sealed class LeaseKeeper(
             await TellCheckpointsAsync(term);
     }
 
-    // What does not come through now is handed out again after a while.
+    // If a revocation fails, the lease clock reports the lease as expired again later.
     private async Task RevokeAsync(long id, ulong term)
     {
         try
         {
-            // In root's name, as etcd does: a member of etcd lets nobody take the keys that hang on a lease.
+            // Propose as root, as etcd does. An etcd member would not let an anonymous caller delete the lease's keys.
             Caller root = auth.IsEnabled ? new Caller(AuthBook.Root, auth.Revision) : default;
             await requests.ProposeAsync(
                 new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = id } }, root, term);
@@ -109,7 +112,7 @@ internal sealed class LeaseKeeper(
         }
         catch (RpcException refused)
         {
-            // Revoked by its client meanwhile, or another leads, or users were changed meanwhile.
+            // The client already revoked the lease, the leader changed, or the auth revision changed.
             Log.FailedToRevokeLease(
                 observation.Log, id.ToString("x16", CultureInfo.InvariantCulture), refused.Status.Detail);
         }
@@ -126,7 +129,7 @@ internal sealed class LeaseKeeper(
         }
         catch (RpcException)
         {
-            // Another leads, who tells of them later.
+            // The leader changed. The new leader writes its own checkpoints later.
         }
     }
 }

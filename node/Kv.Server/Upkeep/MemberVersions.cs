@@ -3,15 +3,16 @@ using Kv.Store;
 
 namespace Kv.Server.Upkeep;
 
-/// <summary>Asks all members which version they are of.</summary>
+/// <summary>Fetches the server versions of all members.</summary>
 internal sealed class MemberVersions(ulong self, string announced, MemberBook members, PeerClient peers)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <summary>What this member says.</summary>
+    /// <summary>The version that this member reports.</summary>
     public string Announced => announced;
 
-    /// <summary>Those of the others, and this one's if it is a version; null if some member did not say.</summary>
+    /// <summary>Returns all peers' versions, plus this member's if it is valid. Returns null if any peer does not
+    /// report a version.</summary>
     public async Task<IReadOnlyList<PeerVersion>?> AskAsync(CancellationToken stop)
     {
         var found = new List<PeerVersion>();

@@ -6,14 +6,13 @@ using Kv.Store;
 
 namespace Kv.Server.Upkeep;
 
-/// <summary>Notices when an entry makes the page file pass its quota, whichever member it came in by, and has the alarm
-/// raised. <see cref="Quota"/> sees only what clients ask of this member, and a follower that nobody calls would grow
-/// until its disk is full. What is committed is applied all the same, as by all members: only what comes after the
-/// alarm is refused.</summary>
-/// <param name="next">Is told all that this is told.</param>
+/// <summary>Raises the NOSPACE alarm when an applied entry takes the page file over its quota. <see cref="Quota"/> sees
+/// only this member's clients, so a follower without clients would otherwise grow until its disk is full. Committed
+/// entries are still applied, as on every member; only entries after the alarm are rejected.</summary>
+/// <param name="next">The observer to which all events are forwarded.</param>
 internal sealed class QuotaWatch(StoreParts store, long quotaBytes, IApplyObserver next) : IApplyObserver
 {
-    // Holds one token at most: it says that the quota was passed, not how often.
+    // A signal that the quota was exceeded. Repeated signals are coalesced.
     private readonly Channel<bool> _passed = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
@@ -23,7 +22,7 @@ internal sealed class QuotaWatch(StoreParts store, long quotaBytes, IApplyObserv
 
     public long OnApplied(ReadOnlySpan<byte> entry, KvError error, Reply? reply)
     {
-        // Next to nothing as long as there is room.
+        // The cheap size check comes first, so entries are parsed only near the quota.
         if (!QuotaCost.Fits(Math.Max(1, entry.Length), store.Backend.FileBytes, quotaBytes)
             && error == KvError.None
             && LoggedRequest.TryParse(entry, out LoggedRequest request)
@@ -45,7 +44,7 @@ internal sealed class QuotaWatch(StoreParts store, long quotaBytes, IApplyObserv
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 
@@ -57,7 +56,7 @@ internal sealed class QuotaWatch(StoreParts store, long quotaBytes, IApplyObserv
         }
         catch (RpcException)
         {
-            // There is no leader, say; then nothing grows either, and the next entry asks again.
+            // Probably there is no leader, so the store cannot grow either. The next applied write triggers a retry.
         }
     }
 }

@@ -1,7 +1,7 @@
 namespace Kv.Server.Upkeep;
 
-/// <summary>Remembers which revision the store had at regular moments, as far back as history is to be kept: what
-/// was current that long ago is what may be given up now.</summary>
+/// <summary>Samples the store's revision at regular intervals. The sample taken one retention period ago is the
+/// revision to compact to.</summary>
 public sealed class RevisionHistory(TimeSpan retention)
 {
     private const int SamplesPerPeriod = 10;
@@ -12,7 +12,7 @@ public sealed class RevisionHistory(TimeSpan retention)
 
     public TimeSpan Retention => retention;
 
-    /// <summary>How often to sample: ten times in the retention, but at least ten times an hour.</summary>
+    /// <summary>The sampling interval: ten times per retention period, but at least ten times an hour.</summary>
     public TimeSpan Interval { get; } =
         (retention < LongestPeriod ? retention : LongestPeriod) / SamplesPerPeriod;
 

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Upkeep;
 
-/// <summary>The page file as it is now, while a client is sent it. To be disposed, whether or not all was
-/// sent.</summary>
+/// <summary>A point-in-time view of the page file, held while a snapshot is sent to a client. Dispose it even if the
+/// transfer fails.</summary>
 internal sealed class SnapshotReading : IDisposable
 {
     private readonly ReadTransaction _read;
@@ -26,10 +26,11 @@ internal sealed class SnapshotReading : IDisposable
 
     public long Bytes => _read.Bytes;
 
-    /// <summary>Fills <paramref name="piece"/> from <paramref name="offset"/> on; returns how much there was.</summary>
+    /// <summary>Reads into <paramref name="piece"/> from <paramref name="offset"/> and returns the number of bytes
+    /// read.</summary>
     public int Read(long offset, Span<byte> piece) => _read.ReadSnapshot(offset, piece);
 
-    /// <summary>The client has taken all of it.</summary>
+    /// <summary>Logs that the whole snapshot was sent.</summary>
     public void OnSent() => Log.SentSnapshot(
         _log, _read.Bytes, HumanBytes.Format(_read.Bytes), Stopwatch.GetElapsedTime(_start));
 

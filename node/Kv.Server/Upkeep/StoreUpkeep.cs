@@ -10,30 +10,31 @@ using Kv.Store;
 
 namespace Kv.Server.Upkeep;
 
-/// <summary>Work on the store as a whole, asked for by the edge and done on the lanes that own its parts.</summary>
+/// <summary>Whole-store operations for request handlers, such as snapshots, hashes and defragmentation. Each runs on
+/// the lane that owns the affected state.</summary>
 internal sealed class StoreUpkeep(
     StoreParts store, ILane applyLane, TimeProvider time, Observation observation)
 {
-    // One step must not keep a batch waiting for longer than a commit takes anyway.
+    // Small enough that one defragmentation step delays a batch no longer than a normal commit does.
     private const int PagesPerStep = 256;
 
-    // Of no keys at all: of the name of their bucket.
+    // The hash of an empty key space, which covers only the bucket's name.
     private static readonly uint EmptyHash = Crc32C.Compute("key"u8);
 
     private static readonly TimeSpan CompactionLook = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan ReadersPause = TimeSpan.FromMilliseconds(20);
 
-    // A file that readers hold does not get shorter until they are gone; nobody should wait for a slow client.
+    // The file cannot shrink while readers pin its pages. Limit the wait, so that a slow client cannot block
+    // defragmentation.
     private static readonly TimeSpan ReadersPatience = TimeSpan.FromSeconds(10);
 
-    /// <summary>The version of the format of the page file; empty before etcd 3.6, which does not write it
-    /// down.</summary>
+    /// <summary>The page file's storage version. Empty for etcd versions before 3.6, which do not record it.</summary>
     public string StorageVersion =>
         store.Backend.TryGet(StoreBucket.Meta, "storageVersion"u8, out byte[] version)
             ? Encoding.ASCII.GetString(version)
             : "";
 
-    /// <summary>Returns when all that is applied now is in the page file.</summary>
+    /// <summary>Waits until everything applied so far is committed to the page file.</summary>
     public Task CommitAsync()
     {
         var committed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -41,11 +42,11 @@ internal sealed class StoreUpkeep(
         return committed.Task;
     }
 
-    /// <summary>The page file with all that was applied at the call.</summary>
+    /// <summary>Opens a snapshot that includes everything applied before this call.</summary>
     public async Task<SnapshotReading> BeginSnapshotAsync() =>
         new(await BeginReadAsync(), observation.Metrics.Disk.Snapshot, observation.Log);
 
-    /// <summary>Gives the space of free pages back to the file system, in small steps beside all other work.</summary>
+    /// <summary>Returns free pages to the file system. It works in small steps, so other work continues.</summary>
     public async Task ShrinkAsync(CancellationToken cancelled)
     {
         DiskMetrics metrics = observation.Metrics.Disk;
@@ -68,7 +69,7 @@ internal sealed class StoreUpkeep(
             observation.Log, after, after - before, store.Backend.InUseBytes, Stopwatch.GetElapsedTime(start));
     }
 
-    /// <summary>The hash of the whole page file but for what differs from member to member.</summary>
+    /// <summary>Hashes the whole page file, excluding the keys that differ between members.</summary>
     public async Task<uint> HashAsync()
     {
         long start = Stopwatch.GetTimestamp();
@@ -78,11 +79,12 @@ internal sealed class StoreUpkeep(
         return hash;
     }
 
-    /// <summary>The hash of the keys at a revision, or the current one for 0; throws with etcd's status.</summary>
+    /// <summary>Hashes the keys at a revision; 0 means the current revision. Throws with etcd's status on failure.
+    /// </summary>
     public async Task<KeyValueHash> HashKvAsync(long revision)
     {
         if (revision < 0)
-            return new KeyValueHash(EmptyHash, store.Kv.CompactRevision, revision); // nothing is that old, etcd finds
+            return new KeyValueHash(EmptyHash, store.Kv.CompactRevision, revision); // as in etcd
 
         long start = Stopwatch.GetTimestamp();
         (KvError error, KeyValueHash hash) = await Task.Run(
@@ -92,7 +94,7 @@ internal sealed class StoreUpkeep(
         return hash;
     }
 
-    /// <summary>Returns when what a decided compaction gave up is gone from the page file.</summary>
+    /// <summary>Waits until a committed compaction has removed the old revisions from the page file.</summary>
     public async Task UntilCompactedAsync(long revision)
     {
         using var timer = new PeriodicTimer(CompactionLook, time);

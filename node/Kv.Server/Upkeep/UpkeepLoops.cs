@@ -1,12 +1,12 @@
 namespace Kv.Server.Upkeep;
 
-/// <summary>The loops that keep a node in order, each of which ends when the node stops or has nothing for it to
-/// do.</summary>
+/// <summary>Supervises the node's background loops. Each loop ends when the node stops or the loop is not needed.
+/// </summary>
 internal static class UpkeepLoops
 {
-    /// <summary>Returns when all have ended. What a loop expects to fail it deals with by itself, so one that fails is
-    /// wrong, and nobody would do its work from then on: <paramref name="onFault"/> is told at once, and ends the node,
-    /// as where a lane fails.</summary>
+    /// <summary>Waits for all loops to end. Loops handle their expected errors, so an exception is a bug and would
+    /// leave the loop's work undone. It is passed to <paramref name="onFault"/> at once, which stops the node as for a
+    /// failed lane.</summary>
     public static async Task RunAsync(Action<string, Exception> onFault, params Task[] loops)
     {
         await foreach (Task ended in Task.WhenEach(loops))

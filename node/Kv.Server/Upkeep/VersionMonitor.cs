@@ -8,13 +8,13 @@ using Membershippb;
 
 namespace Kv.Server.Upkeep;
 
-/// <summary>On the leader, gives the cluster its version: what the oldest member can do, as etcd's monitor does, but no
-/// more than <see cref="ProductVersion.InitialCluster"/>, above which no member could leave again; or what a downgrade
-/// leads to.</summary>
+/// <summary>On the leader, sets the cluster version to the oldest member's version, as etcd's monitor does. The version
+/// is capped at <see cref="ProductVersion.InitialCluster"/>, so that members can still move back to etcd 3.5. During a
+/// downgrade, it sets the target version instead.</summary>
 internal sealed class VersionMonitor(
     MemberVersions versions, MemberBook members, ReplicaView view, LoggedRequests log, TimeProvider time)
 {
-    // What a cluster is set to in which some member does not say what it is.
+    // The initial cluster version if some member does not report its version.
     private static readonly Version Unknown = new(3, 0, 0);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(100);
@@ -33,7 +33,7 @@ internal sealed class VersionMonitor(
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 
@@ -66,11 +66,11 @@ internal sealed class VersionMonitor(
         }
         catch (RpcException)
         {
-            // Leads no more; whoever does decides.
+            // This member lost leadership. The next leader sets the version.
         }
     }
 
-    // Null if some member did not say.
+    // Returns null if any member does not report its version.
     private async Task<Version?> LowestAsync(Version highest, CancellationToken stop) =>
         await versions.AskAsync(stop) is { } found
             ? found.Select(static version => version.ToCluster()).Append(highest).Min()

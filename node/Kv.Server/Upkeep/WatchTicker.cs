@@ -2,7 +2,7 @@ using Kv.Store.Watching;
 
 namespace Kv.Server.Upkeep;
 
-/// <summary>Lets time pass for the watch hub, which sends news of progress by it.</summary>
+/// <summary>Ticks the watch hub, which uses the elapsed time to send progress notifications.</summary>
 internal sealed class WatchTicker(WatchHub hub, TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
@@ -19,7 +19,7 @@ internal sealed class WatchTicker(WatchHub hub, TimeProvider time)
         }
         catch (OperationCanceledException)
         {
-            // The node stops.
+            // The node is stopping.
         }
     }
 }

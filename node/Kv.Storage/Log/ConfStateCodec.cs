@@ -3,7 +3,7 @@ using Kv.Storage.Wire;
 
 namespace Kv.Storage.Log;
 
-/// <summary>raftpb.ConfState, which stands in snapshot records and snapshot files.</summary>
+/// <summary>Encodes and decodes raftpb.ConfState for snapshot records and .snap files.</summary>
 internal static class ConfStateCodec
 {
     private const int VotersField = 1;

@@ -1,7 +1,7 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Keeps copies of many small runs of bytes in few large arrays. Entries are read together and forgotten
-/// together, so no array is kept alive for long by one of them.</summary>
+/// <summary>Copies the data of many small entries into a few large arrays. Entries that are read together are also
+/// dropped together, so no single entry keeps an array alive for long.</summary>
 internal sealed class EntryArena
 {
     private const int ChunkBytes = 256 * 1024;

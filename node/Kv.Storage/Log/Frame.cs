@@ -3,17 +3,17 @@ using Kv.Storage.Wire;
 
 namespace Kv.Storage.Log;
 
-/// <summary>One record as it stands in a segment.
+/// <summary>The on-disk format of one WAL record.
 /// <code>
 /// 0                      8                    8 + length
 /// | length | 0x80 + pad  | walpb.Record       | pad zeros |
 ///   7 bytes    1 byte      1 type
-///                          2 crc    of all content of the log up to and with this record
-///                          3 content (absent if there is none)
+///                          2 crc    of all content in the WAL up to and including this record
+///                          3 content (omitted if empty)
 /// </code>
-/// The length is little-endian; its last byte is 0 where no pad is needed. The pad makes each frame a multiple of 8
-/// bytes, so a length never straddles two sectors and is never half written. A length of zero ends the segment: the
-/// rest is room reserved.</summary>
+/// The length is little-endian, and the eighth byte is 0 if there is no padding. Padding aligns frames to
+/// 8 bytes, so a length field never crosses a sector boundary and cannot be torn. A zero length ends the
+/// segment; the rest of the file is preallocated space.</summary>
 internal readonly ref struct Frame
 {
     public const int HeaderBytes = sizeof(ulong);
@@ -43,12 +43,12 @@ internal readonly ref struct Frame
         return (uint)length | (flags << PadShift);
     }
 
-    /// <summary>The bytes that a record of this length takes with header and pad.</summary>
+    /// <summary>The size of the frame for a record of this length, including header and padding.</summary>
     public static long SpanOf(long length) => HeaderBytes + length + PadAfter(length);
 
     public static int PadAfter(long length) => (int)((Alignment - (length % Alignment)) % Alignment);
 
-    /// <summary>Reads a length field; false if no writer can have written it.</summary>
+    /// <summary>Decodes a length field. Returns false if it is invalid.</summary>
     public static bool TryDecodeLength(ReadOnlySpan<byte> header, out long length)
     {
         ulong field = BinaryPrimitives.ReadUInt64LittleEndian(header);
@@ -57,7 +57,7 @@ internal readonly ref struct Frame
         return length > 0 && field >> PadShift == (pad == 0 ? 0 : PadFlag | (uint)pad);
     }
 
-    /// <summary>Reads a record, without header and pad; false if it is none.</summary>
+    /// <summary>Parses a record, given without header and padding. Returns false if it is invalid.</summary>
     public static bool TryParse(ReadOnlySpan<byte> record, out Frame frame)
     {
         var reader = new WireReader(record);

@@ -1,7 +1,6 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Is told what the log does to its disk, for metrics. Called by the lane that owns the log, which waits
-/// meanwhile.</summary>
+/// <summary>Observes WAL writes and fsyncs for metrics. Called synchronously on the WAL thread.</summary>
 public interface ILogObserver
 {
     void OnWriting();

@@ -1,6 +1,6 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Makes the directory of a new log, all at once as far as a crash can tell.</summary>
+/// <summary>Creates the directory of a new WAL atomically.</summary>
 internal static class LogBirth
 {
     private const string TouchTest = ".touch";
@@ -28,7 +28,8 @@ internal static class LogBirth
         segments.Add(name, disk.Open(Path.Combine(directory, name.ToString()), FileAccessMode.ReadWrite));
     }
 
-    // Only what is known to be of no worth may be replaced: someone may have moved a damaged log aside, within here.
+    // Replace the directory only if it holds nothing but temporary files. An administrator may have saved a damaged WAL
+    // in it.
     private static void RequireFree(IDisk disk, string directory)
     {
         if (!disk.DirectoryExists(directory))

@@ -2,21 +2,19 @@ using Kv.Storage.Snap;
 
 namespace Kv.Storage.Log;
 
-/// <summary>One thing that <see cref="LogCheck"/> found.</summary>
-/// <param name="IsDamage">Whether it keeps the node from starting; else it is to be known, no more.</param>
-/// <param name="Place">File and offset.</param>
-/// <param name="Finding">What is wrong, and how to proceed.</param>
+/// <summary>One finding of <see cref="LogCheck"/>.</summary>
+/// <param name="IsDamage">Whether it prevents the node from starting. If not, it is informational.</param>
+/// <param name="Place">The file and offset.</param>
+/// <param name="Finding">The problem and its remedy.</param>
 public sealed record LogFinding(bool IsDamage, string Place, string Finding)
 {
     public override string ToString() => $"{Place}: {Finding}";
 }
 
-/// <summary>Reads all there is of a log and of its snapshot files, and tells of everything that is wrong, each segment
-/// on its own. Changes nothing.</summary>
+/// <summary>Checks each WAL segment and .snap file separately and reports all problems. It modifies nothing.</summary>
 public static class LogCheck
 {
-    /// <summary>Checks a log. What it says is summed up in <paramref name="summary"/>, unless damage hides
-    /// it.</summary>
+    /// <summary>Checks a WAL. <paramref name="summary"/> is null if damage prevents summarizing it.</summary>
     public static IReadOnlyList<LogFinding> Run(IDisk disk, string directory, out LogSummary? summary)
     {
         var findings = new List<LogFinding>();
@@ -45,8 +43,8 @@ public static class LogCheck
         return findings;
     }
 
-    /// <summary>Checks the <c>.snap</c> files. A damaged one does not keep this node from starting, but may keep an
-    /// older etcd from it.</summary>
+    /// <summary>Checks the <c>.snap</c> files. This node can start with a damaged one, but an older etcd may not.
+    /// </summary>
     public static IReadOnlyList<LogFinding> RunSnaps(IDisk disk, string directory)
     {
         var findings = new List<LogFinding>();
@@ -87,7 +85,7 @@ public static class LogCheck
         }
     }
 
-    /// <summary>Segments that are sound each must still continue each other, and the entries too.</summary>
+    /// <summary>Checks that the segments, and the entries in them, form one continuous log.</summary>
     private static LogSummary? ReadWhole(IDisk disk, string directory, List<LogFinding> findings)
     {
         LogSummary? summary = null;

@@ -1,15 +1,15 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Makes of the records of a log, in the order they were written, what they say in the end: a later entry
-/// takes the place of an earlier one of its index and of all after that.</summary>
-/// <param name="from">The snapshot after which entries are wanted; null if none are.</param>
+/// <summary>Replays WAL records in order to compute the final log. An entry replaces any earlier entries at or after
+/// its index.</summary>
+/// <param name="from">The snapshot after which to collect entries; null to collect none.</param>
 internal sealed class LogCollector(LogSnapshot? from)
 {
     private readonly List<LogEntry> _entries = [];
     private readonly List<LogSnapshot> _snapshots = [];
     private readonly EntryArena _arena = new();
 
-    // A snapshot beyond the entries: it came from the leader, and what it covers is not in the log.
+    // A snapshot beyond the last entry. It came from the leader, so the entries that it covers are not in the WAL.
     private LogSnapshot _jump;
     private bool _hasFrom;
 
@@ -22,7 +22,7 @@ internal sealed class LogCollector(LogSnapshot? from)
 
     public LogState State { get; private set; }
 
-    /// <summary>The index of the last entry or of a snapshot beyond it.</summary>
+    /// <summary>The index of the last entry, or of the last snapshot if that is higher.</summary>
     public ulong LastIndex { get; private set; } = from?.Index ?? 0;
 
     public void Add(in Frame frame, LogPlace place)
@@ -42,7 +42,8 @@ internal sealed class LogCollector(LogSnapshot? from)
             CorruptDataException.Throw(place.ToString(), $"cannot parse this {frame.Type} record");
     }
 
-    /// <summary>The outcome if entries were wanted; <paramref name="place"/> is where the log ends.</summary>
+    /// <summary>Returns the contents, including the collected entries. <paramref name="place"/> is the end of the WAL.
+    /// </summary>
     public LogContents Finish(ulong firstIndex, LogPlace place, LogTornTail? tornTail)
     {
         LogSnapshot wanted = from!.Value;
@@ -54,7 +55,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         return new LogContents(Metadata!.Value, State, wanted, _entries, Committed(), firstIndex, tornTail);
     }
 
-    /// <summary>The outcome if none were.</summary>
+    /// <summary>Returns a summary without entries.</summary>
     public LogSummary Summarize(ulong firstIndex) =>
         new(Metadata!.Value, State, Committed(), firstIndex, LastIndex);
 
@@ -148,8 +149,8 @@ internal sealed class LogCollector(LogSnapshot? from)
         return true;
     }
 
-    // Once a snapshot has taken effect, no entry that it covers is written. That this one is shows that a crash came
-    // between the record of the snapshot and the state that was to make it count, and the log went on from before it.
+    // Discards a snapshot record that is followed by an entry that it covers. This happens only if the node crashed
+    // before it wrote the hard state that commits the snapshot, and then continued from its old log.
     private void ForgetJump(LogSnapshot wanted)
     {
         _jump = default;

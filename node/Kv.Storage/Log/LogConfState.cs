@@ -1,6 +1,6 @@
 namespace Kv.Storage.Log;
 
-/// <summary>The members that vote and those that listen (raftpb.ConfState). In a joint configuration
+/// <summary>The voters and learners as stored in the WAL (raftpb.ConfState). During joint consensus,
 /// <paramref name="VotersOutgoing"/> vote too.</summary>
 public sealed record LogConfState(
     ulong[] Voters,

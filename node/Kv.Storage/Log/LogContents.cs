@@ -1,13 +1,13 @@
 namespace Kv.Storage.Log;
 
-/// <summary>What a log says when it is read from a snapshot on.</summary>
-/// <param name="Metadata">Whose it is.</param>
-/// <param name="State">Term, vote and commit as last written.</param>
-/// <param name="From">The snapshot it was read from.</param>
-/// <param name="Entries">All entries after that, without gaps.</param>
-/// <param name="Snapshots">The snapshots it tells of that are not beyond the commit index, oldest first.</param>
-/// <param name="FirstIndex">The lowest index that the files still there may hold.</param>
-/// <param name="TornTail">What a crash left of the last write, if it did; nobody was promised it.</param>
+/// <summary>The contents of a WAL, starting at a snapshot.</summary>
+/// <param name="Metadata">The member and cluster IDs.</param>
+/// <param name="State">The last hard state.</param>
+/// <param name="From">The snapshot at which reading started.</param>
+/// <param name="Entries">All entries after that snapshot, without gaps.</param>
+/// <param name="Snapshots">The snapshot records up to the commit index, oldest first.</param>
+/// <param name="FirstIndex">The lowest index that the remaining segments may hold.</param>
+/// <param name="TornTail">The torn last write, if a crash left one. It was never acknowledged.</param>
 public sealed record LogContents(
     LogMetadata Metadata,
     LogState State,
@@ -22,12 +22,12 @@ public sealed record LogContents(
     public ulong LastTerm => Entries.Count > 0 ? Entries[^1].Term : From.Term;
 }
 
-/// <summary>What there is to know of a log before choosing the snapshot to read it from.</summary>
-/// <param name="Metadata">Whose it is.</param>
-/// <param name="State">Term, vote and commit as last written.</param>
-/// <param name="Snapshots">The snapshots it tells of that are not beyond the commit index, oldest first.</param>
-/// <param name="FirstIndex">The lowest index that the files still there may hold.</param>
-/// <param name="LastIndex">The last entry, or a snapshot beyond it.</param>
+/// <summary>An overview of a WAL, used to choose the snapshot from which to read it.</summary>
+/// <param name="Metadata">The member and cluster IDs.</param>
+/// <param name="State">The last hard state.</param>
+/// <param name="Snapshots">The snapshot records up to the commit index, oldest first.</param>
+/// <param name="FirstIndex">The lowest index that the remaining segments may hold.</param>
+/// <param name="LastIndex">The index of the last entry, or of the last snapshot if that is higher.</param>
 public sealed record LogSummary(
     LogMetadata Metadata,
     LogState State,
@@ -35,6 +35,6 @@ public sealed record LogSummary(
     ulong FirstIndex,
     ulong LastIndex);
 
-/// <summary>The torn end of a log. <paramref name="Backup"/> is the copy of the file that was made before it was cut
-/// off, or null if the log was only read.</summary>
+/// <summary>A torn write at the end of a WAL. <paramref name="Backup"/> is the path of the copy made before the segment
+/// was truncated, or null if none was made.</summary>
 public sealed record LogTornTail(LogPlace Place, long Bytes, string? Backup);

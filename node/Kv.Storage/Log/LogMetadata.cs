@@ -1,4 +1,4 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Whose log it is; stands at the head of each segment.</summary>
+/// <summary>The member and cluster that a WAL belongs to. Written at the start of each segment.</summary>
 public readonly record struct LogMetadata(ulong NodeId, ulong ClusterId);

@@ -1,5 +1,5 @@
 namespace Kv.Storage.Log;
 
-/// <summary>How a log is written. Only tests have a reason for another <paramref name="SegmentBytes"/> than
-/// etcd's.</summary>
+/// <summary>The options of a WAL writer. <paramref name="SegmentBytes"/> defaults to etcd's value; only tests change
+/// it.</summary>
 public sealed record LogOptions(long SegmentBytes = 64_000_000, ILogObserver? Observer = null);

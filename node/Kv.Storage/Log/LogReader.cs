@@ -1,14 +1,14 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Reads a log without changing it, whoever wrote it: etcd 3.4 to 3.7, or this node. Throws a
-/// <see cref="CorruptDataException"/> if it is damaged; a torn end is no damage.</summary>
+/// <summary>Reads a WAL written by etcd 3.4 to 3.7 or by this node, without modifying it. It tolerates a torn last
+/// write, and throws <see cref="CorruptDataException"/> for other damage.</summary>
 public static class LogReader
 {
-    /// <summary>Whether there is a log: this is what tells a restart from a first start.</summary>
+    /// <summary>Whether a WAL exists, which distinguishes a restart from a first start.</summary>
     public static bool Exists(IDisk disk, string directory) =>
         disk.DirectoryExists(directory) && SegmentName.In(disk, directory).Count > 0;
 
-    /// <summary>Reads all there is, to learn from which snapshots the log can be read.</summary>
+    /// <summary>Scans the whole WAL to find the snapshots from which it can be read.</summary>
     public static LogSummary Summarize(IDisk disk, string directory)
     {
         IReadOnlyList<SegmentName> names = SegmentSet.Newest(disk, directory);

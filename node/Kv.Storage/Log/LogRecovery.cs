@@ -1,12 +1,12 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Makes the last segment fit to append to after a crash, in an order in which another crash does no
-/// harm.</summary>
+/// <summary>Repairs the last segment after a crash so that it can be appended to. The repair itself is crash-safe.
+/// </summary>
 internal static class LogRecovery
 {
     private const int ChunkBytes = 1 << 20;
 
-    /// <summary>Returns the path of the copy that was made if the end was torn.</summary>
+    /// <summary>Truncates a torn last write. Returns the path of the backup copy, if one was made.</summary>
     public static string? MakeSound(IDisk disk, string directory, IFile last, LogEnd end, long segmentBytes)
     {
         string? backup = null;
@@ -14,20 +14,21 @@ internal static class LogRecovery
         {
             backup = TryBackUp(disk, directory, last, end.Place.Offset + end.TornBytes);
             last.SetLength(end.Place.Offset);
-            last.Sync(); // before it grows again: what was cut off must not come back
+            last.Sync(); // sync before growing, so truncated bytes cannot reappear
         }
 
         TryReserve(last, segmentBytes);
         WriteAgain(last, end.SyncedTo, end.Place.Offset);
         last.Sync();
 
-        // The file may have got its name just before the crash.
+        // The segment may have been renamed just before the crash.
         disk.SyncDirectory(directory);
         disk.SyncDirectory(Path.GetDirectoryName(directory)!);
         return backup;
     }
 
-    // A full disk may be why the end is torn, and is no reason to give up: what is torn was promised to nobody.
+    // The backup is skipped if the disk is full, which may be why the write was torn. The torn data was never
+    // acknowledged.
     private static string? TryBackUp(IDisk disk, string directory, IFile source, long length)
     {
         string path = source.Path + ".broken";
@@ -55,12 +56,12 @@ internal static class LogRecovery
         }
         catch (DiskFullException)
         {
-            // Then the file grows as it is written, for as long as there is room.
+            // Without preallocation, the file grows with each write until the disk is full.
         }
     }
 
-    /// <summary>Writes what may never have been synced once more. If it was a failed sync that ended the last run, the
-    /// kernel shows what was written but holds it for clean: no sync would save it.</summary>
+    /// <summary>Rewrites data that may not have been synced. After a failed fsync, the kernel keeps the data in its
+    /// cache but marks it clean, so another fsync alone would not persist it.</summary>
     private static void WriteAgain(IFile file, long start, long end) => Copy(file, file, start, end);
 
     private static void Copy(IFile source, IFile target, long start, long end)

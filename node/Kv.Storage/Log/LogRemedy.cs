@@ -1,6 +1,6 @@
 namespace Kv.Storage.Log;
 
-/// <summary>What to do about a log that cannot be read, in the words of every message that says so.</summary>
+/// <summary>The recovery advice that error messages give for an unreadable WAL.</summary>
 internal static class LogRemedy
 {
     public const string Replace = Remedy.ReplaceMember;

@@ -1,15 +1,15 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Where the log ends and how it may go on.</summary>
+/// <summary>The end of a WAL, with the state needed to append to it.</summary>
 /// <param name="Place">The end of the last record.</param>
-/// <param name="Checksum">Of all content up to there.</param>
-/// <param name="SyncedTo">What lies after this offset of the last segment may not be on disk yet.</param>
-/// <param name="TornBytes">How much of a torn write follows; 0 if none.</param>
+/// <param name="Checksum">The running checksum at that position.</param>
+/// <param name="SyncedTo">Data after this offset in the last segment may not be on disk yet.</param>
+/// <param name="TornBytes">The size of the torn write that follows; 0 if there is none.</param>
 internal readonly record struct LogEnd(LogPlace Place, uint Checksum, long SyncedTo, long TornBytes);
 
-/// <summary>Reads segments from the first to the last record and sees that each continues the one before. Stops with a
-/// <see cref="CorruptDataException"/> at the first thing that is wrong, unless it is the torn end of the last
-/// segment.</summary>
+/// <summary>Reads all records of the segments and verifies that each continues the previous one. Throws
+/// <see cref="CorruptDataException"/> at the first error, except for a torn write at the end of the last segment.
+/// </summary>
 internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collector, bool hasLaterSegments = false)
 {
     private uint _checksum;

@@ -1,6 +1,6 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Says that everything up to <paramref name="Index"/> is in the store, so that a reader may begin there
-/// (walpb.Snapshot). etcd 3.4 writes it without <paramref name="ConfState"/>; the one at index 0, with which each log
-/// begins, never has it.</summary>
+/// <summary>Records that the store contains all entries up to <paramref name="Index"/>, so replay may start there
+/// (walpb.Snapshot). <paramref name="ConfState"/> is missing in records from etcd 3.4, and in the record at index 0
+/// that starts every WAL.</summary>
 public readonly record struct LogSnapshot(ulong Index, ulong Term, LogConfState? ConfState);

@@ -1,4 +1,4 @@
 namespace Kv.Storage.Log;
 
-/// <summary>What a member must not forget besides its entries (raftpb.HardState).</summary>
+/// <summary>The term, vote and commit index as stored in the WAL (raftpb.HardState).</summary>
 public readonly record struct LogState(ulong Term, ulong Vote, ulong Commit);

@@ -1,10 +1,10 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Appends to a log in etcd's format. Records gather in memory until <see cref="Sync"/> writes them at once
-/// and returns when they are on disk: many entries, one write, one sync. Owned by one lane. A write or sync that
-/// fails is final, and every call after it fails too: what is on disk is known again only once it was read anew.
-/// <para>Within what is written between two syncs, entries come first and the state last, and the first record is a
-/// checksum: from these a reader tells a torn write from damage, see <see cref="TornTail"/>.</para></summary>
+/// <summary>Appends to a WAL in etcd's format. Records are buffered until <see cref="Sync"/> writes and syncs them
+/// together. Not thread-safe. After a failed write or fsync all calls fail, because the contents of the disk are
+/// unknown until the WAL is reopened.
+/// <para>Between two fsyncs, the writer puts a checksum record first, then the entries, then the hard state. Readers
+/// rely on this order to tell a torn write from corruption; see <see cref="TornTail"/>.</para></summary>
 public sealed class LogWriter : IDisposable
 {
     private const int BufferedBytesMax = 1024 * 1024;
@@ -26,18 +26,18 @@ public sealed class LogWriter : IDisposable
         _options = options;
     }
 
-    /// <summary>The index of the last entry, or of a snapshot beyond it.</summary>
+    /// <summary>The index of the last entry, or of the last snapshot if that is higher.</summary>
     public ulong LastIndex { get; private set; }
 
-    /// <summary>The term, vote and commit index that were noted last.</summary>
+    /// <summary>The most recently appended term, vote and commit index.</summary>
     public LogState State => _state;
 
-    /// <summary>Whether a promise may depend on the next <see cref="Sync"/>: there is a new entry, term, vote or
-    /// snapshot. A new commit index alone can wait for the next sync.</summary>
+    /// <summary>Whether a new entry, term, vote or snapshot requires a <see cref="Sync"/>. A new commit index alone
+    /// does not.</summary>
     public bool NeedsSync { get; private set; }
 
-    /// <summary>Starts the log of a new member. What is at <paramref name="directory"/> in the end is a whole log: it
-    /// is made beside it and then renamed.</summary>
+    /// <summary>Creates the WAL of a new member atomically, by building it in a temporary directory and renaming that
+    /// to <paramref name="directory"/>.</summary>
     public static LogWriter Create(IDisk disk, string directory, LogMetadata metadata, LogOptions options)
     {
         Invariant.Require(!LogReader.Exists(disk, directory));
@@ -61,8 +61,8 @@ public sealed class LogWriter : IDisposable
         }
     }
 
-    /// <summary>Reads the log from a snapshot on, cuts off what a crash left of the last write, and makes ready to
-    /// append. All that is returned is on disk.</summary>
+    /// <summary>Reads the WAL from a snapshot, truncates any torn last write and opens it for appending. The returned
+    /// contents are durable.</summary>
     public static LogContents Open(
         IDisk disk, string directory, LogSnapshot from, LogOptions options, out LogWriter writer)
     {
@@ -100,7 +100,7 @@ public sealed class LogWriter : IDisposable
         }
     }
 
-    /// <summary>Adds an entry, which takes the place of an earlier one of its index and of all after that.</summary>
+    /// <summary>Appends an entry, which replaces any earlier entries at or after its index.</summary>
     public void AppendEntry(int type, ulong term, ulong index, ReadOnlySpan<byte> data)
     {
         Begin();
@@ -112,8 +112,7 @@ public sealed class LogWriter : IDisposable
             Flush();
     }
 
-    /// <summary>Notes the state, of which the last one is written after the entries at the next
-    /// <see cref="Sync"/>.</summary>
+    /// <summary>Sets the hard state. The next <see cref="Sync"/> writes the latest one after the entries.</summary>
     public void AppendState(in LogState state)
     {
         RequireUsable();
@@ -124,28 +123,28 @@ public sealed class LogWriter : IDisposable
         _hasNewState = true;
     }
 
-    /// <summary>Notes that the store holds all up to a snapshot, so that the log can be read from there.</summary>
+    /// <summary>Appends a snapshot record, from which the WAL can later be read.</summary>
     public void AppendSnapshot(in LogSnapshot snapshot)
     {
         Invariant.Require(snapshot.Index == 0 || snapshot.ConfState is not null);
         if (NeedsSync)
-            Sync(); // a snapshot does not stand between entries of one write: see SyncEvidence
+            Sync(); // never put a snapshot between entries of one write; see SyncEvidence
         Begin();
         _records.AddSnapshot(snapshot);
         LastIndex = Math.Max(LastIndex, snapshot.Index);
         NeedsSync = true;
     }
 
-    /// <summary>Hands what has gathered to the file, without waiting for the disk.</summary>
+    /// <summary>Writes the buffered records to the file without an fsync.</summary>
     public void Flush()
     {
         RequireUsable();
-        _isUsable = false; // unless all of this is done
+        _isUsable = false; // stays false if the write throws
         WriteGathered();
         _isUsable = true;
     }
 
-    /// <summary>Returns when all that was appended is on disk. Goes on to a new segment if this one is full.</summary>
+    /// <summary>Makes all appended records durable. Starts a new segment if the current one is full.</summary>
     public void Sync()
     {
         RequireUsable();
@@ -157,9 +156,9 @@ public sealed class LogWriter : IDisposable
         }
 
         if (_isAfterSync)
-            return; // nothing since
+            return; // nothing was appended since the last sync
 
-        _isUsable = false; // unless all of this is done
+        _isUsable = false; // stays false if a step below throws
         WriteGathered();
         SyncFile(_segments.Current);
         _isAfterSync = true;
@@ -169,20 +168,20 @@ public sealed class LogWriter : IDisposable
         _isUsable = true;
     }
 
-    /// <summary>Says that entries up to <paramref name="index"/> will not be read again, since there is a snapshot of
-    /// them.</summary>
+    /// <summary>Releases the segments that a snapshot at <paramref name="index"/> has made unnecessary, so that they
+    /// can be purged.</summary>
     public void ReleaseTo(ulong index) => _segments.Release(index);
 
-    /// <summary>Deletes the oldest segments that were released, until <paramref name="keep"/> are left in all; returns
-    /// how many.</summary>
+    /// <summary>Deletes the oldest released segments until <paramref name="keep"/> segments remain. Returns the number
+    /// deleted.</summary>
     public int Purge(int keep)
     {
         RequireUsable();
         return _segments.Purge(keep);
     }
 
-    /// <summary>Ends the log in good order: all is on disk, and so is the proof of it, so that a later reader knows any
-    /// fault for damage.</summary>
+    /// <summary>Syncs and closes the WAL. A final checksum record proves that everything was synced, so readers treat
+    /// any later damage as corruption instead of a torn write.</summary>
     public void Close()
     {
         Sync();
@@ -194,7 +193,7 @@ public sealed class LogWriter : IDisposable
         Dispose();
     }
 
-    /// <summary>Lets go of the files. What was not synced may be lost, as in a crash.</summary>
+    /// <summary>Closes the files. Unsynced records may be lost, as in a crash.</summary>
     public void Dispose()
     {
         _isUsable = false;
@@ -221,11 +220,11 @@ public sealed class LogWriter : IDisposable
         _records.Clear();
     }
 
-    /// <summary>Ends this segment where it ends, and goes on in the next one, which gets its name when its head is on
-    /// disk.</summary>
+    /// <summary>Truncates the current segment and starts the next. The new segment gets its final name after its header
+    /// is on disk.</summary>
     private void Cut()
     {
-        _segments.Current.SetLength(_position); // for tidiness: zeros after its end would do no harm
+        _segments.Current.SetLength(_position); // optional: trailing zeros would be harmless
 
         _records.AddChecksum();
         _records.AddMetadata(_metadata);

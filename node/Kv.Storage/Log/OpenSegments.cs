@@ -1,8 +1,7 @@
 namespace Kv.Storage.Log;
 
-/// <summary>The files of a log that is being written: the one that is written to, those before it that are still
-/// needed, all locked, and the next one, for which room is reserved ahead so that a full disk is noticed before it
-/// hurts.</summary>
+/// <summary>The locked files of an open WAL: the current segment, the earlier ones that are still needed, and a spare.
+/// The spare is preallocated as the next segment, so that a full disk is noticed early.</summary>
 internal sealed class OpenSegments(IDisk disk, string directory, long segmentBytes) : IDisposable
 {
     private const int SpareNames = 2;
@@ -15,14 +14,14 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
 
     public SegmentName CurrentName => _open[^1].Name;
 
-    /// <summary>Takes over a file that is open, and locks it.</summary>
+    /// <summary>Takes ownership of an open file and locks it.</summary>
     public void Add(SegmentName name, IFile file)
     {
         _open.Add((name, file));
         Lock(file);
     }
 
-    /// <summary>Gives the spare its name, now that its head is on disk; from now on it is the current one.</summary>
+    /// <summary>Renames the spare and makes it the current segment. Its header must already be on disk.</summary>
     public void Adopt(SegmentName name)
     {
         Invariant.Require(_spare is not null);
@@ -30,14 +29,14 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
         disk.Rename(_spare.Path, path);
         disk.SyncDirectory(directory);
 
-        // Opened anew, so that failures tell its right name.
+        // Reopen the file, so that error messages show its new name.
         _spare.Dispose();
         _spare = null;
         _spareNumber++;
         Add(name, disk.Open(path, FileAccessMode.ReadWrite));
     }
 
-    /// <summary>An empty file, locked and with room for a segment.</summary>
+    /// <summary>Returns an empty, locked, preallocated file for the next segment.</summary>
     public IFile TakeSpare()
     {
         if (_spare is null)
@@ -45,8 +44,8 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
         return _spare!;
     }
 
-    /// <summary>Reserves room for the next segment. If there is none the log goes on with what it has, and finds out
-    /// when that is used up.</summary>
+    /// <summary>Preallocates the next segment. If the disk is full, the error is deferred until the current segment is
+    /// used up.</summary>
     public void TryReserve()
     {
         try
@@ -58,12 +57,12 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
             string path = SparePath;
             _spare?.Dispose();
             _spare = null;
-            if (disk.FileExists(path)) // there may have been no room even for its name
+            if (disk.FileExists(path)) // even creating the file may have failed
                 disk.DeleteFile(path);
         }
     }
 
-    /// <summary>Closes, and so unlocks, the segments that hold nothing beyond <paramref name="index"/>.</summary>
+    /// <summary>Closes and unlocks the segments that have no entries after <paramref name="index"/>.</summary>
     public void Release(ulong index)
     {
         while (_open.Count > 1 && _open[1].Name.FirstIndex <= index)
@@ -73,8 +72,8 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
         }
     }
 
-    /// <summary>Deletes the oldest of the released segments until <paramref name="keep"/> are left in all; one at a
-    /// time, so that a crash leaves no gap.</summary>
+    /// <summary>Deletes the oldest released segments until <paramref name="keep"/> segments remain. Each deletion is
+    /// synced, so a crash cannot leave a gap.</summary>
     public int Purge(int keep)
     {
         IReadOnlyList<SegmentName> all = SegmentName.In(disk, directory);
@@ -96,7 +95,7 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
         _spare?.Dispose();
     }
 
-    /// <summary>Removes the room reserved for a next segment, which only a log in use needs.</summary>
+    /// <summary>Deletes the preallocated spare files, which a closed WAL does not need.</summary>
     public void DropSpares()
     {
         _spare?.Dispose();

@@ -3,8 +3,8 @@ using Kv.Storage.Wire;
 
 namespace Kv.Storage.Log;
 
-/// <summary>Gathers records, framed and chained by checksum, until they are written as one. The buffer is reused, so an
-/// entry costs no allocation.</summary>
+/// <summary>Buffers framed, checksummed records for a single write. The buffer is reused, so appending an entry does
+/// not allocate.</summary>
 internal sealed class RecordBuffer
 {
     private const int StartBytes = 64 * 1024;
@@ -98,7 +98,7 @@ internal sealed class RecordBuffer
         int length = record.Count + contentLength;
         BinaryPrimitives.WriteUInt64LittleEndian(frame, Frame.EncodeLength(length));
         int end = (int)Frame.SpanOf(length);
-        frame[(Frame.HeaderBytes + length)..end].Clear(); // what the buffer held before must not reach the disk
+        frame[(Frame.HeaderBytes + length)..end].Clear(); // stale buffer contents must not reach the disk
         Count += end;
     }
 

@@ -2,7 +2,7 @@ using Kv.Storage.Wire;
 
 namespace Kv.Storage.Log;
 
-/// <summary>Reads what records hold. False means that it is not what the record's type promises.</summary>
+/// <summary>Parses the payloads of WAL records. Each method returns false if the payload is malformed.</summary>
 internal static class RecordContent
 {
     public static bool TryReadMetadata(ReadOnlySpan<byte> content, out LogMetadata metadata)
@@ -22,7 +22,7 @@ internal static class RecordContent
         return !reader.IsMalformed;
     }
 
-    /// <summary>The entry without its data, which <paramref name="data"/> shows in place.</summary>
+    /// <summary>Parses an entry. Its data is returned separately in <paramref name="data"/>, without a copy.</summary>
     public static bool TryReadEntry(ReadOnlySpan<byte> content, out LogEntry entry, out ReadOnlySpan<byte> data)
     {
         ulong type = 0;

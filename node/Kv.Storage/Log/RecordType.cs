@@ -1,6 +1,6 @@
 namespace Kv.Storage.Log;
 
-/// <summary>What a record of the log holds (walpb.Record.type).</summary>
+/// <summary>The type of a WAL record (walpb.Record.type).</summary>
 internal enum RecordType
 {
     None = 0,
@@ -8,7 +8,7 @@ internal enum RecordType
     Entry = 2,
     State = 3,
 
-    /// <summary>No content: the checksum of all before it, from which the chain goes on.</summary>
+    /// <summary>Carries only the running checksum, which later records continue.</summary>
     Checksum = 4,
     Snapshot = 5,
 }

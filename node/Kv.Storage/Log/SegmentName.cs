@@ -37,7 +37,7 @@ internal readonly record struct SegmentName(ulong Sequence, ulong FirstIndex)
                 segments.Add(segment);
         }
 
-        return segments; // in order, as hexadecimal digits of one length are
+        return segments; // fixed-width hex names sort numerically
     }
 
     private static bool TryParseHex(ReadOnlySpan<char> digits, out ulong value) =>

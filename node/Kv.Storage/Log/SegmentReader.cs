@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Kv.Storage.Log;
 
-/// <summary>What stands at a place of a segment.</summary>
+/// <summary>The result of reading at an offset in a segment.</summary>
 internal enum SegmentItem
 {
     Record,
@@ -10,18 +10,18 @@ internal enum SegmentItem
     /// <summary>The file ends here, between two records.</summary>
     EndOfFile,
 
-    /// <summary>A length of zero: the end, if only zeros follow.</summary>
+    /// <summary>A zero length field. It ends the segment if only zeros follow.</summary>
     Zero,
 
-    /// <summary>A record that the file is too short for.</summary>
+    /// <summary>A record that extends beyond the end of the file.</summary>
     CutShort,
 
-    /// <summary>Nothing that a writer can have written.</summary>
+    /// <summary>Bytes that are not a valid frame.</summary>
     Malformed,
 }
 
-/// <summary>Reads the frames of one segment in order, without judging their checksums. A frame is valid until the next
-/// is read.</summary>
+/// <summary>Reads the frames of one segment in order, without verifying checksums. A frame is valid until the next
+/// read.</summary>
 internal sealed class SegmentReader(IFile file)
 {
     private const int BufferBytes = 256 * 1024;
@@ -33,10 +33,10 @@ internal sealed class SegmentReader(IFile file)
 
     public string Path => file.Path;
 
-    /// <summary>Where the frame just read begins, or what was found instead of one.</summary>
+    /// <summary>The offset at which the last read started.</summary>
     public long Offset { get; private set; }
 
-    /// <summary>Where it ends.</summary>
+    /// <summary>The end offset of the last frame read.</summary>
     public long End { get; private set; }
 
     public SegmentItem Read(out Frame frame)
@@ -72,7 +72,7 @@ internal sealed class SegmentReader(IFile file)
                 _buffer = new byte[Math.Max(count, Math.Min(2L * _buffer.Length, Array.MaxLength))];
             _bufferOffset = offset;
             _bufferCount = file.Read(offset, _buffer);
-            Invariant.Require(_bufferCount >= count); // the length was checked, and nobody else writes
+            Invariant.Require(_bufferCount >= count); // the length was checked, and the file does not change
         }
 
         return _buffer.AsSpan((int)(offset - _bufferOffset), count);

@@ -1,10 +1,10 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Which files of a directory a log is to be read from.</summary>
+/// <summary>Selects and opens the segments from which a WAL is read.</summary>
 internal static class SegmentSet
 {
-    /// <summary>The segments from the last one that begins at or before <paramref name="index"/>, without a
-    /// gap.</summary>
+    /// <summary>Returns the consecutive segments starting with the last one that begins at or before
+    /// <paramref name="index"/>.</summary>
     public static IReadOnlyList<SegmentName> From(IDisk disk, string directory, ulong index)
     {
         IReadOnlyList<SegmentName> all = All(disk, directory);
@@ -24,7 +24,7 @@ internal static class SegmentSet
         return [.. all.Skip(first)];
     }
 
-    /// <summary>All segments that no gap parts from the last one.</summary>
+    /// <summary>Returns the newest run of segments with consecutive sequence numbers.</summary>
     public static IReadOnlyList<SegmentName> Newest(IDisk disk, string directory)
     {
         IReadOnlyList<SegmentName> all = All(disk, directory);

@@ -1,21 +1,20 @@
 namespace Kv.Storage.Log;
 
-/// <summary>Learns from the order of records how much of a segment had been synced by the time they were written. Two
-/// things show it:
+/// <summary>Infers from the order of records how much of a segment had been synced when they were written. Two patterns
+/// prove an fsync:
 /// <list type="bullet">
-/// <item>a checksum record that is not the segment's first: our writer begins with it what it writes after a sync (to
-/// etcd it is a record that holds nothing and is right);</item>
-/// <item>an entry that comes after something else that comes after an entry: etcd writes "entries, then state" and
-/// syncs if there were entries, so the earlier ones were on disk before the later one was written. Our writer keeps to
-/// that order too.</item>
+/// <item>A checksum record that is not the segment's first. kv-node writes one after each fsync; etcd
+/// accepts it as a valid record without content.</item>
+/// <item>An entry, then another kind of record, then an entry. etcd and kv-node write entries, then the
+/// hard state, then sync, so the first entry was on disk before the second was written.</item>
 /// </list>
-/// Records that cannot be read in between do not weaken either.</summary>
+/// Both hold even if there are unreadable records in between.</summary>
 internal struct SyncEvidence
 {
     private long _entriesEnd;
     private bool _hasLeftEntries;
 
-    /// <summary>All before this offset was on disk when the last record seen was written.</summary>
+    /// <summary>All data before this offset was on disk when the latest record was written.</summary>
     public long SyncedTo { get; private set; }
 
     public void OnRecord(RecordType type, long offset, long end)

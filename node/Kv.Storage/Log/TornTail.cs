@@ -2,47 +2,43 @@ using System.Buffers.Binary;
 
 namespace Kv.Storage.Log;
 
-/// <summary>What became of a log's last segment from the first place on that cannot be read.</summary>
+/// <summary>Classifies the part of the last segment that follows the last readable record.</summary>
 internal enum TailKind
 {
-    /// <summary>Nothing is there: the log ends.</summary>
+    /// <summary>There is no more data.</summary>
     Clean,
 
-    /// <summary>What a crash can leave of the last write that was never synced, and so was promised to
-    /// nobody.</summary>
+    /// <summary>A write that a crash interrupted before its fsync. It was never acknowledged.</summary>
     Torn,
 
-    /// <summary>It had been synced: records that were written afterwards follow.</summary>
+    /// <summary>Synced data was lost: records that were written after its fsync follow it.</summary>
     LostMiddle,
 
-    /// <summary>It holds what no torn write leaves.</summary>
+    /// <summary>The data is damaged in a way that a torn write cannot explain.</summary>
     Altered,
 }
 
-/// <summary>The verdict, and what it is based on. <paramref name="DataEnd"/> is where the last byte other than zero
-/// ends.</summary>
+/// <summary>The classification of a tail, with its evidence. <paramref name="DataEnd"/> is the offset after the last
+/// nonzero byte.</summary>
 internal readonly record struct Tail(TailKind Kind, long DataEnd, int RecordsAfter, ulong LastIndexAfter);
 
-/// <summary>Tells the torn end of a log, which is cut off, from a lost middle or an altered record, at which the node
-/// stops.
+/// <summary>Distinguishes a torn last write, which is truncated, from corruption, which stops the node.
 /// <code>
 /// ... synced ... | last write, not synced      | zeros
-///                ^ any sector of it may be what it was before: zeros from here on
+///                ^ from here on, any sector may still hold its old contents: zeros
 /// </code>
-/// A crash keeps any set of the sectors of what was not synced, so valid records after a hole prove nothing by
-/// themselves. The hole is damage, not a tear, if a record after it can only have been written after a sync that
-/// covered it; <see cref="SyncEvidence"/> knows such records. Our own log has one at the start of each write after a
-/// sync, and a last one at a clean close, so that only a hole in the very last write before a crash may pass for a
-/// tear.
-/// Without such evidence the hole must still look like a tear: sectors are written whole or not at all, and what they
-/// held before is zeros. A record that is wrong while none of its sectors is missing was altered later. etcd asks only
-/// for a zero sector, and drops whatever follows it.</summary>
+/// <para>A crash may persist any subset of the unsynced sectors, so valid records after a hole do not prove
+/// corruption. A hole is corruption if a later record shows that it had been synced; see
+/// <see cref="SyncEvidence"/>. kv-node writes such a record after each fsync and on a clean close, so only
+/// damage in the last write before a crash can be mistaken for a torn write.</para>
+/// <para>Sectors are written atomically, so a torn record must also have a zeroed sector. An invalid record
+/// without one was corrupted later. etcd checks only for a zeroed sector and drops all that follows.</para></summary>
 internal static class TornTail
 {
     private const int SectorBytes = 512;
     private const int ChunkBytes = 1 << 20;
 
-    // A record may end in zeros: so many are looked at beyond the last byte that is none.
+    // A record may end in zeros, so this many bytes are read beyond the last nonzero byte.
     private const int ZerosMax = 4096;
 
     // type, checksum and the content's tag and length
@@ -63,7 +59,7 @@ internal static class TornTail
         return found with { Kind = isTorn ? TailKind.Torn : TailKind.Altered };
     }
 
-    /// <summary>Where the last byte after <paramref name="from"/> that is not zero ends.</summary>
+    /// <summary>Returns the offset after the last nonzero byte, searching from <paramref name="from"/>.</summary>
     public static long FindDataEnd(IFile file, long from)
     {
         byte[] chunk = new byte[ChunkBytes];
@@ -79,8 +75,7 @@ internal static class TornTail
         return end;
     }
 
-    /// <summary>Looks for records after the hole. They need not follow each other: what is no record is another
-    /// hole.</summary>
+    /// <summary>Scans for records after the hole, skipping any further holes.</summary>
     private static Tail LookPast(ReadOnlySpan<byte> rest, long from, SyncEvidence evidence, ulong lastIndex)
     {
         int records = 0;
@@ -102,14 +97,15 @@ internal static class TornTail
             isLostMiddle |= evidence.SyncedTo > from;
             if (frame.Type == RecordType.Entry && RecordContent.TryReadEntry(frame.Content, out LogEntry entry, out _))
             {
-                // The hole held entries, and something follows it that was written after those and before this one.
+                // The hole held entries, and a non-entry record lies between them and this entry, so they had been
+                // synced.
                 isLostMiddle |= records > 0 && lastAfter == 0 && entry.Index > lastIndex + 1;
                 lastAfter = entry.Index;
             }
             else if (frame.Type == RecordType.Snapshot && RecordContent.TryReadSnapshot(frame.Content,
                 out LogSnapshot s))
             {
-                lastIndex = Math.Max(lastIndex, s.Index); // from here on, entries may continue that
+                lastIndex = Math.Max(lastIndex, s.Index); // later entries may follow the snapshot
             }
 
             records++;
@@ -119,8 +115,8 @@ internal static class TornTail
         return new Tail(isLostMiddle ? TailKind.LostMiddle : TailKind.Torn, 0, records, lastAfter);
     }
 
-    /// <summary>A frame that is right to its last byte, but for its checksum, which would need all before it. Nothing
-    /// but a writer of logs makes such bytes: length, pad, type and the content's own length have to agree.</summary>
+    /// <summary>Parses a frame without verifying its checksum, which depends on all earlier records. A false match is
+    /// very unlikely, because the length, padding, type and content length must all agree.</summary>
     private static bool TryParseAt(ReadOnlySpan<byte> rest, int at, out Frame frame, out int end)
     {
         frame = default;
@@ -149,7 +145,8 @@ internal static class TornTail
         if (!Frame.TryDecodeLength(header, out long length))
             return false;
 
-        // A length that was altered does not agree with what follows it, unless that was lost.
+        // Detect a corrupted length field by comparing it with the record's header, unless the header's sector was
+        // lost.
         long headStart = from + Frame.HeaderBytes;
         long nextSector = NextSector(headStart - 1);
         bool isHeadLost = nextSector < headStart + RecordHeadMax && IsZero(rest, from, nextSector,
@@ -169,7 +166,7 @@ internal static class TornTail
         return false;
     }
 
-    /// <summary>Whether a record begins as one of this length does.</summary>
+    /// <summary>Whether the record's header is consistent with the given length.</summary>
     private static bool IsHeadRight(ReadOnlySpan<byte> record, long length)
     {
         const byte TypeTag = 0x08;
@@ -208,9 +205,9 @@ internal static class TornTail
 
     private static long NextSector(long offset) => ((offset / SectorBytes) + 1) * SectorBytes;
 
-    /// <summary>Whether the file holds only zeros from <paramref name="start"/> to <paramref name="end"/>;
-    /// <paramref name="rest"/> is what it holds from <paramref name="restStart"/> on, and after that are zeros or
-    /// nothing.</summary>
+    /// <summary>Whether the file holds only zeros from <paramref name="start"/> to <paramref name="end"/>.
+    /// <paramref name="rest"/> is the file's content from <paramref name="restStart"/>; bytes beyond it count as zeros.
+    /// </summary>
     private static bool IsZero(ReadOnlySpan<byte> rest, long restStart, long start, long end)
     {
         int first = (int)Math.Min(start - restStart, rest.Length);

@@ -2,17 +2,16 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>Memory of one write transaction, given out in order and taken back all at once. Outside the managed heap,
-/// so that keys in it and keys in the mapped file are told apart by nobody, and nothing is scanned or moved. What it
-/// holds at the end of a transaction is kept for the next, up to a limit.</summary>
+/// <summary>A bump allocator for one write transaction. It uses native memory, so its keys can be handled like keys in
+/// the mapped file, and the GC neither scans nor moves them. Memory up to a limit is kept for the next transaction.
+/// </summary>
 internal sealed unsafe class Arena(int chunkBytes, long keepBytesMax) : IDisposable
 {
     private readonly List<Chunk> _chunks = [];
     private int _current = -1;
     private int _used;
 
-    /// <summary>Memory that holds whatever it held before. Pieces taken one after the other mostly lie one after the
-    /// other.</summary>
+    /// <summary>Allocates uninitialized memory. Consecutive allocations are usually adjacent.</summary>
     public byte* Take(int bytes)
     {
         if (_current < 0 || _chunks[_current].Bytes - _used < bytes)
@@ -38,7 +37,7 @@ internal sealed unsafe class Arena(int chunkBytes, long keepBytesMax) : IDisposa
         {
             var chunk = _chunks[index];
 
-            // Chunks made to measure for a large value are of use to no other.
+            // Oversized chunks were allocated for one large value and are not reused.
             bool keep = chunk.Bytes == chunkBytes && kept + chunk.Bytes <= keepBytesMax;
             if (keep)
                 kept += chunk.Bytes;

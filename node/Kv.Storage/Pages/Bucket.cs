@@ -2,8 +2,8 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>A bucket as a read transaction sees it: ordered keys with values, or with buckets. Valid, as are all spans
-/// that come from it, until that transaction is disposed; may be used by several threads.</summary>
+/// <summary>A bucket in a read transaction: ordered keys that map to values or nested buckets. The bucket and its spans
+/// are valid until the transaction is disposed. Thread-safe.</summary>
 public readonly struct Bucket
 {
     private readonly ReadTransaction _transaction;
@@ -15,12 +15,13 @@ public readonly struct Bucket
         _header = header;
     }
 
-    /// <summary>A number kept with the bucket for its owner's use.</summary>
+    /// <summary>bbolt's per-bucket sequence number, for use by the application.</summary>
     public ulong Sequence => _header.Sequence;
 
     internal CommittedState State => _transaction.State;
 
-    /// <summary>The value of <paramref name="key"/>; false if there is none, or a bucket.</summary>
+    /// <summary>Gets the value of <paramref name="key"/>. Returns false if the key is missing or names a bucket.
+    /// </summary>
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         var leaf = FindLeaf(key);
@@ -35,8 +36,8 @@ public readonly struct Bucket
         return true;
     }
 
-    /// <summary>The same for keys asked for in ascending order, or nearly: the one right after the last is found
-    /// without a search.</summary>
+    /// <summary>Gets a value, optimized for ascending lookups: the key directly after the previous one is found without
+    /// a search.</summary>
     public bool TryGet(scoped ReadOnlySpan<byte> key, ref BucketFinger finger, out ReadOnlySpan<byte> value)
     {
         if (!finger.TryStepTo(key))
@@ -70,7 +71,7 @@ public readonly struct Bucket
         return true;
     }
 
-    /// <summary>A cursor that stands nowhere yet.</summary>
+    /// <summary>Returns a cursor that is not positioned yet.</summary>
     public Cursor OpenCursor() => new(this);
 
     internal Page RootPage() => _header.RootPage(State);

@@ -1,7 +1,7 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>The place in a bucket where a key was found, to go on from. It begins nowhere, and is valid as long as the
-/// bucket.</summary>
+/// <summary>Remembers the position of the last lookup in a bucket, to speed up the next. It starts empty and is valid
+/// as long as the bucket.</summary>
 public ref struct BucketFinger
 {
     private readonly Page _leaf;

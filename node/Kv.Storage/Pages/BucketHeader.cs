@@ -5,7 +5,7 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>What stands in a leaf for a bucket: where its tree begins or, if it is small, all of it. Drawn in
+/// <summary>The leaf value that represents a bucket: its root page ID or, for a small bucket, its inline contents. See
 /// <see cref="PageLayout"/>.</summary>
 internal readonly unsafe struct BucketHeader
 {
@@ -26,11 +26,11 @@ internal readonly unsafe struct BucketHeader
 
     public bool IsInline => _inline is not null;
 
-    /// <summary>Of a bucket whose tree begins in a page.</summary>
+    /// <summary>Creates the header of a bucket that is not inline.</summary>
     public static BucketHeader At(PageId root, ulong sequence) => new(root, sequence, null, 0);
 
-    /// <summary>From <paramref name="value"/>, which must lie where it does not move; <paramref name="page"/> is named
-    /// if it is no such header.</summary>
+    /// <summary>Parses <paramref name="value"/>, which must be in memory that does not move. <paramref name="page"/> is
+    /// used in error messages.</summary>
     public static BucketHeader Parse(CommittedState state, PageId page, ReadOnlySpan<byte> value)
     {
         if (value.Length < BucketHeaderBytes)

@@ -4,9 +4,8 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>What one commit left: a root, and the pages that can be reached from it, none of which will change while
-/// the state is pinned. It is pinned by each of its readers, and by the writer for as long as a meta page on the disk
-/// leads to it, so that either meta page is the root of a whole tree at any moment.</summary>
+/// <summary>One committed version of the tree. Its pages do not change while it is pinned. Each reader pins it, and so
+/// does the writer while a meta page refers to it, so both meta pages always lead to a complete tree.</summary>
 internal sealed unsafe class CommittedState
 {
     private readonly MappedView _view;
@@ -15,7 +14,7 @@ internal sealed unsafe class CommittedState
     private readonly ulong _highWater;
     private readonly ulong _pageSize;
 
-    // The writer's pin. A state that has come down to zero can not be pinned again.
+    // Starts with the writer's pin. Once the count reaches zero, the state cannot be pinned again.
     private int _pins = 1;
 
     public CommittedState(string path, Meta meta, MappedView view)
@@ -35,10 +34,10 @@ internal sealed unsafe class CommittedState
 
     public string Path => _path;
 
-    /// <summary>Pages that no later state can reach, in runs; only the writer looks here.</summary>
+    /// <summary>The page runs that no later state references. Only the writer accesses this list.</summary>
     public List<FreedRun> LastSeenHere { get; } = [];
 
-    /// <summary>Including the writer's own.</summary>
+    /// <summary>The number of pins, including the writer's.</summary>
     public int Pins => Volatile.Read(ref _pins);
 
     public bool TryPin()
@@ -76,8 +75,8 @@ internal sealed unsafe class CommittedState
         return new Page(this, start, bytes);
     }
 
-    /// <summary>The first byte of the page, whatever its kind, once it is known that it lies inside the file and is the
-    /// one wanted.</summary>
+    /// <summary>Returns the address of a page of any kind, after checking its bounds and the ID in its header.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public byte* Locate(PageId id)
     {
@@ -112,6 +111,6 @@ internal sealed unsafe class CommittedState
     }
 }
 
-/// <summary>Pages in a row that are free once no reader sees them: those of states from <paramref name="BornIn"/> up
-/// to the one that they hang on.</summary>
+/// <summary>Consecutive pages that become free when no reader can see them. They are visible from transaction
+/// <paramref name="BornIn"/> up to the state that lists the run.</summary>
 internal readonly record struct FreedRun(PageId Start, int Count, ulong BornIn);

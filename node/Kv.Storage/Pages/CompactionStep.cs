@@ -1,17 +1,17 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>What one step of an online compaction did. <paramref name="FileBytes"/> is what
-/// <see cref="PageFile.FileBytes"/> is now.</summary>
+/// <summary>The result of one step of online defragmentation. <paramref name="FileBytes"/> is the new
+/// <see cref="PageFile.FileBytes"/>.</summary>
 public readonly record struct CompactionStep(CompactionProgress Progress, int MovedPages, long FileBytes);
 
 public enum CompactionProgress
 {
-    /// <summary>There is more to do, and it can be done at once.</summary>
+    /// <summary>More work remains, and the next step can run immediately.</summary>
     Going,
 
-    /// <summary>Old readers keep the pages that could be given up next: call again once they are gone.</summary>
+    /// <summary>Old read transactions pin the next pages to release. Retry after they have ended.</summary>
     WaitingForReaders,
 
-    /// <summary>The file is as short as it will get.</summary>
+    /// <summary>The file cannot shrink further.</summary>
     Done,
 }

@@ -1,9 +1,9 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>Walks the tree as committed in key order and picks up pages that lie in a zone of the file, or that are
-/// thinly filled: unpacked into nodes, they go elsewhere when the transaction commits, and with them, as in any change,
-/// the way from the root. The walk sees from branch elements where their children lie, so it reads few pages that it
-/// does not move; it stops when it has moved or read enough, and says where to go on.</summary>
+/// <summary>One step of defragmentation. It walks the committed tree in key order and marks pages dirty if they are in
+/// the target zone or are sparsely filled. The commit then writes them and their ancestors elsewhere. Branch pages give
+/// the positions of their children, so the walk reads few pages that it does not move. It stops at a work limit and
+/// returns a resume position.</summary>
 internal sealed class CompactionWalk(
     WriteTransaction transaction,
     CompactionZone zone,
@@ -13,22 +13,23 @@ internal sealed class CompactionWalk(
     private const int ReadsPerMove = 4;
     private const double FillPercent = 0.9;
 
-    // Leaves are packed anew if that saves one in this many.
+    // Leaves are repacked if that saves at least one page in this many.
     private const int SavedPart = 4;
 
-    // Where to go on: a key of the root, which names a bucket if there is a second, which is a key of that bucket ...
+    // The resume position: one key for each level of bucket nesting, starting at the root bucket.
     private List<byte[]> _resume = [];
     private byte[] _topLevel = [];
     private int _reads;
 
     public int MovedPages { get; private set; }
 
-    /// <summary>Pages of the longest run in the zone that no free run had room for; 0 if all had.</summary>
+    /// <summary>The length of the longest page run in the zone that did not fit into any free run; 0 if all fitted.
+    /// </summary>
     public int LongestStuck { get; private set; }
 
     public long StuckPages { get; private set; }
 
-    /// <summary>Where the next walk is to go on; null if all was walked.</summary>
+    /// <summary>Returns the position at which the next step resumes, or null if the walk is complete.</summary>
     public List<byte[]>? Run(List<byte[]> resume)
     {
         _resume = resume;
@@ -116,9 +117,9 @@ internal sealed class CompactionWalk(
         return true;
     }
 
-    /// <summary>The first round looks into each leaf, and so learns which of the top-level buckets have buckets in
-    /// them. One that gets its first meanwhile is none to care about: its pages are new, and so as low as can
-    /// be.</summary>
+    /// <summary>Whether a bucket may have nested buckets. The first round reads every leaf and records which top-level
+    /// buckets do. Nested buckets created later can be ignored, because new pages already get the lowest free
+    /// positions.</summary>
     private bool MayHaveBuckets(int level, ReadOnlySpan<byte> name)
     {
         if (level == 0)
@@ -151,8 +152,8 @@ internal sealed class CompactionWalk(
         MovedPages += count;
     }
 
-    /// <summary>Marks leaves below <paramref name="branch"/>, in each stretch of such as are one page, to be joined and
-    /// cut anew, if they hold so little that it pays.</summary>
+    /// <summary>Marks runs of single-page leaves under <paramref name="branch"/> to be merged and split again, if they
+    /// are sparse enough to save pages.</summary>
     private void Repack(WriteBucket bucket, Page branch, int depth)
     {
         int first = 0;
@@ -192,12 +193,12 @@ internal sealed class CompactionWalk(
         if (zone.Goal == CompactionGoal.ClearEnd)
             return transaction.TryAllocate(count, limit: zone.From, out destination);
 
-        // To the end of the file if there is no other room: what is cleared here will take more than that.
+        // Grow the file if there is no other space. Clearing this range saves more than that costs.
         destination = transaction.Allocate(count);
         return true;
     }
 
-    // Never before the place where this walk began, nor there: it might not get on.
+    // Stop only after passing the resume position, so that every step makes progress.
     private bool IsEnough(int level, ReadOnlySpan<byte> key) =>
         (MovedPages >= pagesMax || _reads >= ReadsPerMove * pagesMax)
         && (level >= _resume.Count || key.SequenceCompareTo(_resume[level]) > 0);

@@ -1,7 +1,7 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>What a round of compaction is to move: of the pages from <paramref name="From"/> up to
-/// <paramref name="To"/>, those that begin runs of at least <paramref name="RunMin"/>.</summary>
+/// <summary>Selects the pages that a defragmentation round moves: runs of at least <paramref name="RunMin"/> pages that
+/// start between <paramref name="From"/> and <paramref name="To"/>.</summary>
 internal readonly record struct CompactionZone(CompactionGoal Goal, ulong From, ulong To, int RunMin)
 {
     public static CompactionZone Thin => new(CompactionGoal.Repack, From: 0, To: 0, RunMin: 0);
@@ -17,12 +17,12 @@ internal readonly record struct CompactionZone(CompactionGoal Goal, ulong From, 
 
 internal enum CompactionGoal
 {
-    /// <summary>Joins leaves that deletes have left half empty.</summary>
+    /// <summary>Merges leaves that deletions have left sparse.</summary>
     Repack,
 
-    /// <summary>Moves what lies at the end of the file to before it.</summary>
+    /// <summary>Moves pages from the end of the file to lower positions.</summary>
     ClearEnd,
 
-    /// <summary>Moves what lies in a stretch of the file to anywhere else.</summary>
+    /// <summary>Moves pages out of a range of the file.</summary>
     ClearStretch,
 }

@@ -1,16 +1,16 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>Shortens the file while it is in use. A round walks the whole tree, in many steps. The first packs thinly
-/// filled leaves anew; the others move what lies beyond the length that the file should have. When the pages left
-/// behind have become free (two commits later, and when older readers are gone) the high water mark sinks, and when
-/// both meta pages say so the file is cut.
-/// <para>Pages in a row need free pages in a row. When those at the end find none, a round clears the emptiest stretch
-/// of the file, keeping what becomes free there from being taken, and the next moves runs into it.</para>
+/// <summary>Defragments the file while it is in use. Each round walks the whole tree in small steps. The first round
+/// repacks sparse leaves, and later rounds move the pages beyond the target length. Vacated pages become free after two
+/// commits, once older readers have ended. The high water mark then drops, and the file is truncated when both meta
+/// pages record it.
+/// <para>A multi-page node needs consecutive free pages. If there are none, one round reserves and clears
+/// the emptiest range of the file, and the next round moves such nodes into it.</para>
 /// <code>
-/// 1  |a|.|b|.|c|.|d|.|EEE|      E needs three in a row
-/// 2  |a|.|. . . .|d|.|EEE|c|b|  c and b are moved out of the way, if need be to the end
+/// 1  |a|.|b|.|c|.|d|.|EEE|      E needs three consecutive pages
+/// 2  |a|.|. . . .|d|.|EEE|c|b|  c and b are moved away, to the end if necessary
 /// 3  |a|.|EEE|.|d|.|.....|c|b|
-/// 4  |a|b|EEE|c|d|              and the file is cut
+/// 4  |a|b|EEE|c|d|              the file is truncated
 /// </code></summary>
 internal sealed class Compactor(PageFile file)
 {
@@ -25,7 +25,7 @@ internal sealed class Compactor(PageFile file)
     private CompactionZone _zone;
     private readonly HashSet<byte[]> _nesting = new(KeyComparer.Instance);
     private List<byte[]> _resume = [];
-    private ulong _roundEnd; // the last commit when the round came to its end
+    private ulong _roundEnd; // ID of the last commit when the round ended
     private ulong _lowestEnd;
     private int _rounds;
     private int _fruitlessRounds;
@@ -82,7 +82,7 @@ internal sealed class Compactor(PageFile file)
         }
         else
         {
-            // A stretch was cleared for the longer runs.
+            // If a range was just cleared, use it only for multi-page runs.
             StartRound(CompactionZone.End(wanted, runMin: isCleared ? 2 : 1));
         }
     }
@@ -121,7 +121,7 @@ internal sealed class Compactor(PageFile file)
     {
         using var transaction = file.BeginCompaction();
 
-        // What the round left behind is free once no state from before its end is pinned.
+        // The pages that the round vacated are free once no earlier state is pinned.
         bool isSettled = file.Pool.States[0].Id >= _roundEnd;
         bool canSink = Free.Contains(new PageId(HighWater - 1));
         if (canSink || (!isSettled && !HasOldReaders()))
@@ -142,7 +142,7 @@ internal sealed class Compactor(PageFile file)
 
     private CompactionStep Finish()
     {
-        // The older meta page must no longer lead beyond the new end.
+        // The older meta page must not refer to pages beyond the new end either.
         var states = file.Pool.States;
         if (states.Count > 1 && states[^2].Meta.HighWater > HighWater)
         {
@@ -167,7 +167,7 @@ internal sealed class Compactor(PageFile file)
         return isFound;
     }
 
-    /// <summary>The length to aim at: what is in use, and some room to work in.</summary>
+    /// <summary>The target length in pages: the pages in use plus some slack.</summary>
     private ulong WantedEnd()
     {
         file.Pool.Reclaim();
@@ -175,7 +175,7 @@ internal sealed class Compactor(PageFile file)
         return (ulong)(used + Math.Max(SlackMin, used / SlackPart));
     }
 
-    // The last two states are the meta pages'.
+    // The last two states are always pinned for the meta pages, so they do not indicate readers.
     private bool HasOldReaders() => file.Pool.States.Count > 2 && file.Pool.States[0].Id < _roundEnd;
 
     private CompactionStep Going(int moved) => new(CompactionProgress.Going, moved, file.FileBytes);

@@ -3,16 +3,16 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>Walks a bucket in key order, both ways. A mutable struct, so that a walk costs no allocation: keep it in a
-/// local or a field that is not readonly, and pass it by reference. It holds the path from the root to where it
-/// stands, so a step inside a leaf touches nothing else.</summary>
+/// <summary>Iterates over a bucket in key order, in either direction. It is a mutable struct to avoid allocation: pass
+/// it by reference and do not store it in a readonly field. It keeps the path from the root, so a step within a leaf
+/// reads no other page.</summary>
 public unsafe struct Cursor
 {
     private readonly Bucket _bucket;
     private Path _path;
     private Page _leaf;
-    private int _depth; // of the leaf; -1 while the cursor stands nowhere
-    private int _index; // in the leaf
+    private int _depth; // depth of the leaf; -1 if not positioned
+    private int _index; // index within the leaf
 
     internal Cursor(Bucket bucket)
     {
@@ -22,13 +22,13 @@ public unsafe struct Cursor
 
     public readonly ReadOnlySpan<byte> Key => Standing().LeafKey(_index);
 
-    /// <summary>Of a bucket, its header, and its pairs if it is inline.</summary>
+    /// <summary>The current value. For a nested bucket, this is its header and any inline contents.</summary>
     public readonly ReadOnlySpan<byte> Value => Standing().LeafValue(_index);
 
-    /// <summary>Whether a bucket stands under the key, not a value.</summary>
+    /// <summary>Whether the current key names a nested bucket.</summary>
     public readonly bool IsBucket => Standing().IsBucket(_index);
 
-    /// <summary>The bucket under the key.</summary>
+    /// <summary>Opens the nested bucket at the current key.</summary>
     public readonly Bucket OpenBucket()
     {
         var leaf = Standing();
@@ -48,7 +48,7 @@ public unsafe struct Cursor
         return _index >= 0 || Previous();
     }
 
-    /// <summary>To the first key not below <paramref name="key"/>.</summary>
+    /// <summary>Moves to the first key that is greater than or equal to <paramref name="key"/>.</summary>
     public bool Seek(ReadOnlySpan<byte> key)
     {
         var page = _bucket.RootPage();
@@ -65,7 +65,7 @@ public unsafe struct Cursor
         return _index < page.Count || Next();
     }
 
-    /// <summary>False at the end, where the cursor then stands nowhere.</summary>
+    /// <summary>Moves to the next key. After the last key, returns false and leaves the cursor unpositioned.</summary>
     public bool Next()
     {
         if (_depth < 0)
@@ -81,7 +81,8 @@ public unsafe struct Cursor
         return true;
     }
 
-    /// <summary>False at the beginning, where the cursor then stands nowhere.</summary>
+    /// <summary>Moves to the previous key. Before the first key, returns false and leaves the cursor unpositioned.
+    /// </summary>
     public bool Previous()
     {
         if (_depth < 0)

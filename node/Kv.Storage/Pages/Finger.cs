@@ -1,7 +1,7 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>A leaf, and the keys that belong in it: from one branch key on its way to the next, without an end where it
-/// is the first or the last.</summary>
+/// <summary>A cached leaf and the key range that belongs in it. The range of the first or last leaf is unbounded on
+/// that side.</summary>
 internal struct Finger
 {
     private NodeItem _low;
@@ -23,8 +23,8 @@ internal struct Finger
         _hasHigh = true;
     }
 
-    /// <summary>Whether <paramref name="key"/> is to be put after all others of the bucket: one comparison, for the
-    /// append that is nearly every write.</summary>
+    /// <summary>Whether <paramref name="key"/> sorts after all keys in the bucket. Nearly every write is such an
+    /// append, and this check takes one comparison.</summary>
     public readonly bool IsBeyondLast(ReadOnlySpan<byte> key) =>
         Leaf is { Count: > 0 } leaf && !_hasHigh && leaf[leaf.Count - 1].Key.SequenceCompareTo(key) < 0;
 

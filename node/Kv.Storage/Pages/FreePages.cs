@@ -2,9 +2,9 @@ using System.Numerics;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>Which pages may be written to: one bit each. The lowest fitting run is taken, which keeps the file dense
-/// and lets it be cut at the end. For runs of 1, 2, 3-4, 5-8 ... pages it is remembered below which page there is none
-/// that long, so that the search for one does not start anew at the beginning of a large file.</summary>
+/// <summary>A bitmap of free pages. Allocation takes the lowest run that fits, which keeps the file dense so that it
+/// can be truncated. Each size class (1, 2, 3-4, 5-8 ... pages) has a hint below which no such run exists, so searches
+/// need not start at the beginning.</summary>
 internal sealed class FreePages
 {
     private const int BitsPerWord = 64;
@@ -35,7 +35,7 @@ internal sealed class FreePages
         LowerHints(start.Value, end);
     }
 
-    /// <summary>Takes the lowest <paramref name="count"/> pages in a row that end at or below
+    /// <summary>Allocates the lowest <paramref name="count"/> consecutive pages that end at or below
     /// <paramref name="limit"/>.</summary>
     public bool TryTake(int count, ulong limit, out PageId start)
     {
@@ -60,7 +60,7 @@ internal sealed class FreePages
                 return true;
             }
 
-            // Too short for this, but another of the same class may fit here.
+            // The run is too short for this request, but a smaller one of the same size class may fit.
             if (length >= ShortestOf(sizeClass))
                 hint = Math.Min(hint, runStart);
         }
@@ -70,8 +70,8 @@ internal sealed class FreePages
         return false;
     }
 
-    /// <summary>Keeps pages <paramref name="from"/> to <paramref name="to"/> from being taken, though they are or
-    /// become free: they are to become one run.</summary>
+    /// <summary>Excludes pages <paramref name="from"/> to <paramref name="to"/> from allocation, so that they can
+    /// become one free run.</summary>
     public void Bar(ulong from, ulong to)
     {
         Unbar();
@@ -91,8 +91,9 @@ internal sealed class FreePages
         _barredFrom = _barredTo = 0;
     }
 
-    /// <summary>The stretch of <paramref name="count"/> pages below <paramref name="limit"/> with the most free ones,
-    /// up to where words of bits begin and end. It begins with a free page, and may be a little shorter.</summary>
+    /// <summary>Finds the range of about <paramref name="count"/> pages below <paramref name="limit"/> with the most
+    /// free pages. The search works on whole bitmap words. The result is trimmed to start at a free page, so it may be
+    /// slightly shorter.</summary>
     public bool TryFindEmptiest(int count, ulong limit, out PageId start, out PageId end)
     {
         int width = (count + BitsPerWord - 1) / BitsPerWord;
@@ -117,7 +118,7 @@ internal sealed class FreePages
         return best >= 0;
     }
 
-    /// <summary>Takes just these; false if one of them is not free.</summary>
+    /// <summary>Allocates exactly these pages. Returns false if any of them is not free.</summary>
     public bool TryTakeAt(PageId start, int count)
     {
         for (int page = 0; page < count; page++)
@@ -131,8 +132,8 @@ internal sealed class FreePages
         return true;
     }
 
-    /// <summary>Forgets the free pages at the end of a file of <paramref name="highWater"/> pages, and returns how many
-    /// pages are left.</summary>
+    /// <summary>Removes the free pages at the end of a file of <paramref name="highWater"/> pages, and returns the new
+    /// high water mark.</summary>
     public ulong TrimEnd(ulong highWater)
     {
         while (highWater > PageLayout.FirstDataPage && Contains(new PageId(highWater - 1)))
@@ -156,7 +157,7 @@ internal sealed class FreePages
         }
     }
 
-    // Cuts a run at the barred pages; true if nothing is left of it. The search goes on at next.
+    // Trims a run at the excluded range, and returns true if nothing remains. The search continues at `next`.
     private bool IsBarred(ref ulong start, ref int length, out ulong next)
     {
         ulong end = start + (ulong)length;
@@ -171,7 +172,7 @@ internal sealed class FreePages
         return false;
     }
 
-    // The first run at or after a page, measured no further than is needed.
+    // Finds the first free run at or after a page. Its length is counted only up to `enough`.
     private bool NextRun(ulong from, int enough, out ulong start, out int length)
     {
         start = FindFree(from);
@@ -222,7 +223,7 @@ internal sealed class FreePages
             ulong mask = (bits == BitsPerWord ? ulong.MaxValue : (1UL << bits) - 1) << shift;
             ref ulong word = ref _words[at / BitsPerWord];
 
-            // Freed twice, or taken while in use: the tree is no longer a tree.
+            // A double free or a double allocation would corrupt the tree.
             Invariant.Require((word & mask) == (free ? 0 : mask));
             word ^= mask;
             at += (ulong)bits;
@@ -242,7 +243,7 @@ internal sealed class FreePages
             _noneBelow[sizeClass] = Math.Min(_noneBelow[sizeClass], low);
     }
 
-    // No further back than matters: of what was free before, more than the longest class is known to the hints.
+    // Look back no further than the largest size class. The hints already cover any longer free run.
     private ulong StartOfRun(ulong page)
     {
         ulong lowest = page > LongestClassRun ? page - LongestClassRun : 0;

@@ -2,9 +2,8 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>Finds the free pages of a file that does not list them: those that no tree reaches. Visits every page in
-/// use and looks at every element, so whatever was damaged in the structure is found before the file is written
-/// to.</summary>
+/// <summary>Rebuilds the free list of a file that does not store one: every unreachable page is free. The scan checks
+/// every element of every used page, so structural damage is found before the first write.</summary>
 internal sealed class FreePagesScan
 {
     private readonly CommittedState _state;

@@ -1,19 +1,19 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>Is told how a commit gets on, for metrics, by the lane that commits, which waits meanwhile. Those by which
-/// the file is merely made shorter are not told of.</summary>
+/// <summary>Observes the phases of a commit, for metrics. Called synchronously on the committing thread.
+/// Defragmentation commits are not reported.</summary>
 public interface ICommitObserver
 {
     void OnCommitting();
 
-    /// <summary>Nodes of one tree that became too small are about to be joined; once for each tree.</summary>
+    /// <summary>Called for each tree before its undersized nodes are merged.</summary>
     void OnRebalancing();
 
     void OnRebalanced();
 
-    /// <summary>All pages are laid out in memory, and are about to be written.</summary>
+    /// <summary>Called when all pages have been built in memory, before they are written.</summary>
     void OnLaidOut();
 
-    /// <summary>All of it is durable.</summary>
+    /// <summary>Called when the commit is durable.</summary>
     void OnCommitted();
 }

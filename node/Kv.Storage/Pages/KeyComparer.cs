@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>Compares byte strings by content, and lets a dictionary of them be asked with a span.</summary>
+/// <summary>Compares byte arrays by content, and supports dictionary lookups by span.</summary>
 internal sealed class KeyComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static readonly KeyComparer Instance = new();

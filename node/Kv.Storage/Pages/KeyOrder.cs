@@ -3,11 +3,12 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>The order of keys, for a search that compares one key with many: its first eight bytes as a number settle
-/// nearly every comparison, as revisions differ in them.</summary>
+/// <summary>Fast key comparison for searches. Comparing the first eight bytes as an integer decides nearly every case,
+/// because revision keys differ there.</summary>
 internal static class KeyOrder
 {
-    /// <summary>0 if the key is too short to have one; a key that begins with zeros is no worse off for it.</summary>
+    /// <summary>Returns the first eight bytes as an integer, or 0 for a shorter key. A zero prefix falls back to a full
+    /// comparison.</summary>
     public static ulong PrefixOf(ReadOnlySpan<byte> key) =>
         key.Length >= sizeof(ulong) ? BinaryPrimitives.ReadUInt64BigEndian(key) : 0;
 

@@ -1,6 +1,7 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>The keys that may stand below a branch element. A bound that is empty is none: no key is empty.</summary>
+/// <summary>The range of keys allowed under a branch element. An empty bound means unbounded, since keys are never
+/// empty.</summary>
 internal readonly ref struct KeyRange
 {
     private readonly ReadOnlySpan<byte> _low;

@@ -1,7 +1,7 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>The file with its current mapping and its length, which runs ahead of what is used so that it seldom
-/// changes. The writer's alone, but for <see cref="Read"/>.</summary>
+/// <summary>The database file and its current mapping. The file grows ahead of use, so its length rarely changes. Only
+/// the writer may use this class, except for <see cref="Read"/>.</summary>
 internal sealed class MappedFile : IDisposable
 {
     private readonly IFile _file;
@@ -37,8 +37,8 @@ internal sealed class MappedFile : IDisposable
         _file.Sync();
     }
 
-    /// <summary>Makes sure that the disk holds a page as it is read. A sync alone would not: after one that failed, the
-    /// kernel takes for written what it was to write.</summary>
+    /// <summary>Rewrites and syncs a page to make sure that it is on disk. An fsync alone is not enough, because the
+    /// kernel marks pages clean after a failed fsync.</summary>
     public void Secure(int page, int pageSize)
     {
         byte[] bytes = new byte[pageSize];
@@ -58,7 +58,8 @@ internal sealed class MappedFile : IDisposable
         _file.SetLength(Length);
     }
 
-    /// <summary>No reader and no meta page may reach anything from <paramref name="length"/> on.</summary>
+    /// <summary>Truncates the file. No reader or meta page may refer to data at or beyond <paramref name="length"/>.
+    /// </summary>
     public void Shrink(long length)
     {
         Invariant.Require(length <= Length);
@@ -66,7 +67,7 @@ internal sealed class MappedFile : IDisposable
         Length = length;
     }
 
-    /// <summary>Maps the file anew if it outgrew its mapping.</summary>
+    /// <summary>Remaps the file if it has outgrown its mapping.</summary>
     public void Cover(long length)
     {
         if (length <= View.ReservedBytes)

@@ -1,7 +1,7 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>A mapping of the file that lives as long as a state that looks through it: when the file outgrows its
-/// mapping, readers from before keep the old one.</summary>
+/// <summary>A reference-counted mapping of the file. When the file is remapped, existing readers keep the old mapping
+/// alive.</summary>
 internal sealed unsafe class MappedView(IFileView view)
 {
     private int _users = 1;

@@ -2,13 +2,13 @@ using System.Buffers.Binary;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>What a meta page says: where the tree of one committed transaction begins. There are two of them, written
-/// in turn, so that one is always whole; the valid one with the higher transaction id is the truth.
+/// <summary>A meta page, which points to the root of a committed tree. The two meta pages are written alternately, so
+/// one is always intact. The valid one with the higher transaction ID is current.
 /// <code>
 /// 16      20        24          28      32     40         48          56           64     72         80
 /// | magic | version | page size | flags | root | sequence | free list | high water | txid | checksum |
 /// </code>
-/// The checksum is FNV-1a over the 56 bytes before it. High water is the first page never used.</summary>
+/// The checksum is FNV-1a over the 56 bytes before it. The high water mark is the first unallocated page.</summary>
 internal readonly record struct Meta(
     int PageSize,
     PageId Root,
@@ -17,7 +17,7 @@ internal readonly record struct Meta(
     ulong HighWater,
     ulong TransactionId)
 {
-    /// <summary>From the start of the page.</summary>
+    /// <summary>The size of the meta data, including the page header.</summary>
     public const int Bytes = PageLayout.HeaderBytes + 64;
 
     private const uint Magic = 0xED0CDAED;
@@ -31,13 +31,13 @@ internal readonly record struct Meta(
     private const int TransactionIdOffset = 48;
     private const int ChecksumOffset = 56;
 
-    /// <summary>Which of the two pages holds it.</summary>
+    /// <summary>The meta page (0 or 1) that this transaction uses.</summary>
     public int Slot => (int)(TransactionId % 2);
 
     public long Length => checked((long)HighWater * PageSize);
 
-    /// <summary>False if <paramref name="page"/> (its first bytes suffice) is not a meta page, or not a whole
-    /// one.</summary>
+    /// <summary>Returns false if <paramref name="page"/> is not an intact meta page. Only the first bytes of the page
+    /// are needed.</summary>
     public static bool TryRead(ReadOnlySpan<byte> page, out Meta meta)
     {
         meta = default;

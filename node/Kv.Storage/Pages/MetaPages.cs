@@ -3,7 +3,7 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>The beginning of a page file: how a new one starts, and which of the two meta pages counts.</summary>
+/// <summary>Initializes a new database file, and selects the current meta page of an existing one.</summary>
 internal static class MetaPages
 {
     private const string UnfinishedSuffix = ".tmp";
@@ -11,8 +11,8 @@ internal static class MetaPages
     private const ulong FirstRootPage = 3;
     private const int FirstPageCount = 4;
 
-    /// <summary>Puts an empty page file in place of none, or of one of no bytes. It takes its name only when it is
-    /// whole, so a crash leaves no half-made one.</summary>
+    /// <summary>Creates an empty database if the file is missing or has zero length. It is written under a temporary
+    /// name, so a crash cannot leave a partial file.</summary>
     public static void CreateIfMissing(IDisk disk, string path, PageFileOptions options)
     {
         if (disk.FileExists(path))
@@ -32,7 +32,8 @@ internal static class MetaPages
         disk.SyncDirectory(Path.GetDirectoryName(path)!);
     }
 
-    /// <summary>The newest valid meta page and where it lies, once what it says is known to be possible.</summary>
+    /// <summary>Returns the newest valid meta page and its slot, after checking that its values are plausible.
+    /// </summary>
     public static (Meta Meta, int Slot) Read(IFile file)
     {
         Span<byte> bytes = stackalloc byte[Meta.Bytes];

@@ -3,11 +3,10 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>A leaf or branch that a write transaction changes: the elements of its page, unpacked into an array so that
-/// more can be put between them. Keys and values stay where they are, in the mapped page or in the transaction's
-/// <see cref="Arena"/>; only an element that changes is written anew. A node may hold any number of elements, or none,
-/// until it is made into pages again at commit. A node is always part of what will be written: nothing is unpacked
-/// only to be read, and its parents are nodes too.</summary>
+/// <summary>A leaf or branch that a write transaction modifies, with the page's elements unpacked into an array. Keys
+/// and values are not copied; they stay in the mapped file or in the transaction's <see cref="Arena"/>. A node may hold
+/// any number of elements until the commit turns it into pages. Every node is dirty, and so are its ancestors: reads
+/// never create nodes.</summary>
 internal sealed class Node
 {
     private const int ItemsMin = 32;
@@ -17,23 +16,24 @@ internal sealed class Node
 
     public bool IsLeaf { get; private set; }
 
-    /// <summary>Where it was read from, and how many pages that is; none if it is new.</summary>
+    /// <summary>The page that the node was loaded from; unset for a new node.</summary>
     public PageId Page { get; private set; }
 
     public int PageCount { get; private set; }
 
     public int Count { get; private set; }
 
-    /// <summary>What it would take as one page.</summary>
+    /// <summary>The node's serialized size.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Where it is to go, if that is chosen already: as many pages as it has now.</summary>
+    /// <summary>The pages already allocated for the node's new position, if any. There are as many as it occupies now.
+    /// </summary>
     public PageId? Destination { get; set; }
 
-    /// <summary>Whether it is to be joined with the one before it, whatever its size.</summary>
+    /// <summary>Whether to merge the node with its left sibling regardless of size.</summary>
     public bool IsToJoin { get; set; }
 
-    /// <summary>Whether something was taken out, so that it may have become too small.</summary>
+    /// <summary>Whether elements were removed, so that the node may need rebalancing.</summary>
     public bool HasShrunk { get; set; }
 
     public int Capacity => _items.Length;
@@ -54,7 +54,7 @@ internal sealed class Node
         IsToJoin = false;
     }
 
-    /// <summary>Unpacks <paramref name="page"/>; an inline bucket's has no pages of its own.</summary>
+    /// <summary>Unpacks <paramref name="page"/>. The node of an inline bucket owns no pages.</summary>
     public void Load(Page page, bool isInline)
     {
         StartEmpty(page.IsLeaf);
@@ -85,7 +85,7 @@ internal sealed class Node
         Bytes += ElementBytes + item.Bytes;
     }
 
-    /// <summary>Of a leaf.</summary>
+    /// <summary>Inserts an element into a leaf.</summary>
     public void Insert(int index, in NodeItem item)
     {
         if (index < Count)
@@ -138,7 +138,7 @@ internal sealed class Node
         Count = 0;
     }
 
-    /// <summary>The first element not below <paramref name="key"/>.</summary>
+    /// <summary>Returns the index of the first key that is greater than or equal to <paramref name="key"/>.</summary>
     public int SearchLeaf(ReadOnlySpan<byte> key, out bool isExact)
     {
         int low = 0;
@@ -163,7 +163,8 @@ internal sealed class Node
         return low;
     }
 
-    /// <summary>The last child whose first key is not above <paramref name="key"/>, or the first child.</summary>
+    /// <summary>Returns the last child whose first key is at most <paramref name="key"/>, or the first child if there
+    /// is none.</summary>
     public int SearchBranch(ReadOnlySpan<byte> key)
     {
         int low = 0;
@@ -180,7 +181,7 @@ internal sealed class Node
         return low;
     }
 
-    /// <summary>Writes elements <paramref name="from"/> to <paramref name="to"/> as a page with the given header over
+    /// <summary>Serializes elements <paramref name="from"/> to <paramref name="to"/> with a page header, overwriting
     /// all of <paramref name="page"/>.</summary>
     public void Save(Span<byte> page, int from, int to, PageId id, int overflow)
     {
@@ -200,7 +201,7 @@ internal sealed class Node
             free += item.Bytes;
         }
 
-        page[free..].Clear(); // the memory is reused, and what it held must not reach the disk
+        page[free..].Clear(); // stale bytes in the reused buffer must not reach the disk
     }
 
     private void Reserve(int count)

@@ -29,10 +29,10 @@ internal readonly unsafe struct NodeItem
 
     public int Bytes => _keyBytes + _valueBytes;
 
-    /// <summary>Of a branch.</summary>
+    /// <summary>The child page. Valid only for branch elements.</summary>
     public PageId ChildPage => new(_tag);
 
-    /// <summary>Of a leaf.</summary>
+    /// <summary>Whether the value is a nested bucket. Valid only for leaf elements.</summary>
     public bool IsBucket => (_tag & BucketFlag) != 0;
 
     public static NodeItem OfLeaf(Page page, int index)
@@ -48,10 +48,10 @@ internal readonly unsafe struct NodeItem
         return new NodeItem(Address(key), key.Length, 0, page.Child(index).Value);
     }
 
-    /// <summary>What stands above a leaf without elements, which only a root can be.</summary>
+    /// <summary>Creates the element that points to an empty leaf. Only a root can be empty.</summary>
     public static NodeItem OfEmpty(PageId page) => new(null, 0, 0, page.Value);
 
-    /// <summary>What stands in the parent for a page that begins with this element.</summary>
+    /// <summary>Creates the branch element for a page that begins with this element.</summary>
     public NodeItem AsParentOf(PageId page) => new(_start, _keyBytes, 0, page.Value);
 
     public void SaveElement(Span<byte> element, int pos, bool isLeaf)
@@ -71,7 +71,7 @@ internal readonly unsafe struct NodeItem
         }
     }
 
-    // The span lies in the mapping, which does not move.
+    // The pointer stays valid because the span is in the mapped file.
     private static byte* Address(ReadOnlySpan<byte> key) =>
         (byte*)Unsafe.AsPointer(ref MemoryMarshal.GetReference(key));
 }

@@ -3,10 +3,9 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>A leaf or branch page, read in place; an inline bucket's only page too. Whoever makes one has checked the
-/// header and that the elements fit (<see cref="CommittedState.GetPage"/>, <see cref="BucketHeader"/>). What an element
-/// points to is checked here, each time: that costs less than a look at every element when a page is first met, and
-/// there is no page that was not looked at.</summary>
+/// <summary>A leaf or branch page, or an inline bucket's page, read in place. Its creator has validated the header and
+/// element count (<see cref="CommittedState.GetPage"/>, <see cref="BucketHeader"/>). Key and value offsets are checked
+/// on every access, which is cheaper than validating whole pages and leaves nothing unchecked.</summary>
 internal readonly unsafe struct Page
 {
     private readonly CommittedState _state;
@@ -30,7 +29,7 @@ internal readonly unsafe struct Page
 
     public bool IsLeaf => *(ushort*)(_start + FlagsOffset) == LeafFlag;
 
-    /// <summary>Pages in all that belong to this one.</summary>
+    /// <summary>The number of pages, including overflow pages.</summary>
     public int PageCount => (int)*(uint*)(_start + OverflowOffset) + 1;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -73,8 +72,8 @@ internal readonly unsafe struct Page
 
     public uint LeafFlags(int index) => *(uint*)(Element(index) + LeafFlagsOffset);
 
-    /// <summary>How far the page is filled, going by its last element: data is written in the order of the
-    /// elements.</summary>
+    /// <summary>The number of bytes in use. Data is stored in element order, so the last element marks the end.
+    /// </summary>
     public ulong FilledBytes()
     {
         if (Count == 0)
@@ -85,14 +84,14 @@ internal readonly unsafe struct Page
         return KeyOffset((int)last) + (IsLeaf ? (ulong)LeafKey((int)last).Length : 0) + (ulong)end.Length;
     }
 
-    /// <summary>Counted from the page's first byte.</summary>
+    /// <summary>The offset of a key from the start of the page.</summary>
     public ulong KeyOffset(int index)
     {
         byte* element = Element(index);
         return (ulong)(element - _start) + *(uint*)(element + (IsLeaf ? LeafPosOffset : BranchPosOffset));
     }
 
-    /// <summary>The child to look in for <paramref name="key"/>: the last whose first key is not above it.</summary>
+    /// <summary>Returns the last child whose first key is at most <paramref name="key"/>.</summary>
     public int SearchBranch(ReadOnlySpan<byte> key)
     {
         ulong prefix = KeyOrder.PrefixOf(key);
@@ -113,8 +112,8 @@ internal readonly unsafe struct Page
         return low;
     }
 
-    /// <summary>The first element whose key is not below <paramref name="key"/>; <see cref="Count"/> if there is
-    /// none.</summary>
+    /// <summary>Returns the index of the first key that is greater than or equal to <paramref name="key"/>, or
+    /// <see cref="Count"/> if there is none.</summary>
     public int SearchLeaf(ReadOnlySpan<byte> key, out bool isExact)
     {
         ulong prefix = KeyOrder.PrefixOf(key);

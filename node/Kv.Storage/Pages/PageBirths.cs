@@ -1,15 +1,16 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>Which transaction made each page, as far as that was since the file was opened: four bytes for a page of a
-/// few thousand. Without it a page that came and went while an old reader slept could not be told from one that the
-/// reader needs.</summary>
+/// <summary>Records which transaction allocated each page since the file was opened, at four bytes per page. A page
+/// that was allocated and freed after an old reader started can then be reused while that reader is still open.
+/// </summary>
 internal sealed class PageBirths(ulong firstTransaction)
 {
     private const int PagesPerChunk = 4096;
 
     private uint[]?[] _chunks = [];
 
-    /// <summary>0 if it was made before the file was opened.</summary>
+    /// <summary>Returns the transaction that allocated the page, or 0 if that was before the file was opened.
+    /// </summary>
     public ulong Get(PageId page)
     {
         ulong chunk = page.Value / PagesPerChunk;
@@ -26,7 +27,7 @@ internal sealed class PageBirths(ulong firstTransaction)
         if (chunk >= _chunks.Length)
             Array.Resize(ref _chunks, Math.Max(chunk + 1, _chunks.Length * 2));
 
-        // An older birth is the safe side to err on, should there ever be so many transactions.
+        // Clamp on overflow. Treating a page as older than it is only delays its reuse.
         uint since = (uint)Math.Min(transaction - firstTransaction, uint.MaxValue);
         (_chunks[chunk] ??= new uint[PagesPerChunk])[page.Value % PagesPerChunk] = since;
     }

@@ -1,14 +1,13 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>A file of ordered buckets in bbolt's format, as etcd keeps its store in: a B+tree whose pages are never
-/// changed in place. One transaction writes at a time, new pages beside the old ones, and ends by writing one of two
-/// meta pages; any number of readers go on seeing the tree that was current when they began. Reading goes straight to
-/// the mapped file.
-/// <para><see cref="BeginRead"/> and what comes from it may be used on any thread. All else belongs to one owner at a
-/// time.</para></summary>
+/// <summary>A database file in bbolt's format, as etcd uses it: ordered buckets in a copy-on-write B+tree. One
+/// transaction writes at a time, and commits by writing one of two meta pages. Any number of readers see the tree that
+/// was current when they began, directly in the mapped file.
+/// <para><see cref="BeginRead"/> and read transactions are thread-safe. All other members are for one thread at a time.
+/// </para></summary>
 public sealed class PageFile : IDisposable
 {
-    // Less would hardly pay for the way from the root that each step writes too.
+    // Smaller steps would be inefficient, because each step also rewrites the path from the root.
     private const int CompactedPagesMin = 64;
 
     private readonly MappedFile _file;
@@ -52,8 +51,8 @@ public sealed class PageFile : IDisposable
 
     internal CommittedState Current => _current;
 
-    /// <summary>Opens the file, or makes it if it is missing or empty. Throws <see cref="PageFileLockedException"/> if
-    /// another process holds it, and <see cref="CorruptDataException"/> if it can not be trusted.</summary>
+    /// <summary>Opens the file, or creates it if it is missing or empty. Throws <see cref="PageFileLockedException"/>
+    /// if another process has locked it, and <see cref="CorruptDataException"/> if it is corrupt.</summary>
     public static PageFile Open(IDisk disk, string path, PageFileOptions options)
     {
         if (!options.ReadOnly)
@@ -69,8 +68,8 @@ public sealed class PageFile : IDisposable
             opened = new PageFile(file, options);
             if (!options.ReadOnly)
             {
-                // What was read may be in the memory of this machine only: the process that wrote it ended before its
-                // sync, or that failed. Pages that the commit before still needs count as free from here on.
+                // The newest meta page may be only in the page cache, if the last process exited before its fsync
+                // succeeded. Persist it now, because the previous commit's pages are about to be treated as free.
                 opened._file.Secure(opened._newestSlot, opened._current.Meta.PageSize);
                 opened.FindFreePages();
             }
@@ -85,7 +84,7 @@ public sealed class PageFile : IDisposable
         }
     }
 
-    /// <summary>A view of the file as the last commit left it, until disposed.</summary>
+    /// <summary>Starts a read transaction on the latest commit.</summary>
     public ReadTransaction BeginRead()
     {
         while (true)
@@ -97,16 +96,16 @@ public sealed class PageFile : IDisposable
                 return new ReadTransaction(this, state);
             }
 
-            // Else it was superseded in between, twice; or for good.
+            // Pinning fails if two commits have happened in the meantime (retry) or the file has been closed.
             ObjectDisposedException.ThrowIf(Volatile.Read(ref _isClosed), this);
         }
     }
 
-    /// <summary>The next transaction; there must be no other.</summary>
+    /// <summary>Starts a write transaction. Only one may be open at a time.</summary>
     public WriteTransaction BeginWrite() => BeginWrite(isCompacting: false);
 
-    /// <summary>Looks at all of the file, and says of each page what is wrong with it. No transaction may be writing.
-    /// Reads everything, so it takes its time.</summary>
+    /// <summary>Checks every page and reports all problems. This reads the whole file, so it is slow. No write
+    /// transaction may be open.</summary>
     public VerifyReport Verify()
     {
         Invariant.Require(_writing is null);
@@ -114,9 +113,9 @@ public sealed class PageFile : IDisposable
         return Verifier.Run(this, read.State, knowsFree: !_options.ReadOnly);
     }
 
-    /// <summary>One small step towards a file without gaps: moves up to about <paramref name="pagesMax"/> pages from
-    /// its end into free ones before them, as a transaction of its own, or shortens it. Readers and writers go on in
-    /// between, and after a crash in the middle there is merely more left to do.</summary>
+    /// <summary>Runs one defragmentation step: moves up to about <paramref name="pagesMax"/> pages towards the start of
+    /// the file in one transaction, or truncates the file. Reads and writes can run between steps, and a crash at any
+    /// point is safe.</summary>
     public CompactionStep CompactSome(int pagesMax)
     {
         Invariant.Require(_writing is null);
@@ -132,8 +131,8 @@ public sealed class PageFile : IDisposable
         CloseFile();
     }
 
-    /// <summary>Ends this file for the owner, who has another one by now: nothing is begun here any more, while what
-    /// reads are open go on. The last of them closes the file.</summary>
+    /// <summary>Closes a file that has been replaced, once its open read transactions have ended. No new transactions
+    /// can start.</summary>
     public void Retire()
     {
         if (_isClosed)
@@ -142,13 +141,14 @@ public sealed class PageFile : IDisposable
         EndWriting();
         Volatile.Write(ref _isRetired, true);
 
-        // Either we see that the last read has ended, or it sees that it is to close the file.
+        // The barrier ensures that either this thread sees the last read end, or that reader sees the flag and closes
+        // the file.
         Interlocked.MemoryBarrier();
         if (OpenReadCount == 0)
             CloseFile();
     }
 
-    /// <summary>A transaction that moves pages about, and gives up free ones at the end.</summary>
+    /// <summary>Starts a defragmentation transaction, which also releases free pages at the end of the file.</summary>
     internal WriteTransaction BeginCompaction() => BeginWrite(isCompacting: true);
 
     internal void EndRead(CommittedState state)
@@ -196,7 +196,8 @@ public sealed class PageFile : IDisposable
         NoteInUseBytes();
     }
 
-    /// <summary>Cuts off what no state that is pinned can reach; the writer pins those of both meta pages.</summary>
+    /// <summary>Truncates the file to the length that the pinned states need. They include the states of both meta
+    /// pages.</summary>
     internal void ShrinkToFit()
     {
         long needed = 0;
@@ -214,11 +215,11 @@ public sealed class PageFile : IDisposable
     {
         ObjectDisposedException.ThrowIf(_isClosed, this);
         Invariant.Require(!_options.ReadOnly);
-        Invariant.Require(_writing is null); // also after a failed commit: nothing may be built on what that left
+        Invariant.Require(_writing is null); // also rejects writes after a failed commit
         _pool.Reclaim();
 
-        // The newest meta page must stay until the next is whole. In a file made by a snapshot they may lie the wrong
-        // way round; then one id is left out.
+        // Never overwrite the newest meta page. In a file from a snapshot, its slot may not match its transaction ID;
+        // skip one ID in that case.
         ulong id = _current.Id + 1;
         if ((int)(id % 2) == _newestSlot)
             id++;

@@ -1,5 +1,5 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>Another process has the page file open for writing. It may be about to end, so this is worth another
-/// try.</summary>
+/// <summary>Another process has the database file open for writing. That process may be exiting, so a retry can
+/// succeed.</summary>
 public sealed class PageFileLockedException(string path) : IOException($"{path} is in use by another process");

@@ -1,24 +1,24 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>How a page file is opened. The defaults are what a member runs with; tests choose smaller ones.</summary>
+/// <summary>Options for opening a database file. The defaults are for production; tests use smaller values.</summary>
 public sealed record PageFileOptions
 {
-    /// <summary>For a file that is made here; an existing one keeps its own.</summary>
+    /// <summary>The page size of a new file. An existing file keeps its own.</summary>
     public int PageSize { get; init; } = 4096;
 
-    /// <summary>Address space taken for the file, so that it can grow without being mapped anew. Costs nothing until
-    /// the file is that large; when the file outgrows it, a larger mapping follows.</summary>
+    /// <summary>The address space reserved so that the file can grow without remapping. Unused address space costs
+    /// nothing. If the file outgrows it, it is remapped.</summary>
     public long ReservedBytes { get; init; } = 10L << 30;
 
     /// <summary>The file grows by this much more than is needed now, as etcd's does.</summary>
     public long GrowBytes { get; init; } = 16L << 20;
 
-    /// <summary>Whether each commit also writes the list of free pages. Without it (etcd's choice) commits write less,
-    /// and opening reads the whole tree to find what is free.</summary>
+    /// <summary>Whether each commit writes the free list. If not (as in etcd), commits write less, but opening the file
+    /// scans the whole tree.</summary>
     public bool StoreFreeList { get; init; }
 
     public ICommitObserver? Observer { get; init; }
 
-    /// <summary>Opens without taking the lock, and without finding the free pages; nothing can be written.</summary>
+    /// <summary>Opens the file read-only, without locking it or loading the free list.</summary>
     public bool ReadOnly { get; init; }
 }

@@ -1,20 +1,20 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>The page format of bbolt, which this file shares with etcd. Numbers are little-endian.
+/// <summary>bbolt's page format. Numbers are little-endian.
 /// <code>
 /// page      0         8       10      12         16
 ///           | page id | flags | count | overflow | elements ... | keys and values ... |
-///           overflow = how many pages follow this one and belong to it
+///           overflow = the number of following pages that belong to this one
 ///
 /// leaf element    | flags u32 | pos u32 | key bytes u32 | value bytes u32 |
 /// branch element  | pos u32 | key bytes u32 | child page id u64 |
-///           pos is counted from the element's own first byte; the value follows its key at once.
+///           pos is relative to the start of the element; the value directly follows its key.
 ///
 /// free list | header | ids ... |   a count of 0xFFFF means that the first id is the real count
 ///
-/// bucket (the value of a leaf element whose flags say so)
+/// bucket (the value of a leaf element with the bucket flag)
 ///           0              8          16
-///           | root page id | sequence | if the root is 0: the bucket's only leaf, headed like a page |
+///           | root page id | sequence | if the root is 0: the bucket's only leaf, with a page header |
 /// </code></summary>
 internal static class PageLayout
 {
@@ -29,7 +29,7 @@ internal static class PageLayout
     public const ushort MetaFlag = 0x04;
     public const ushort FreeListFlag = 0x10;
 
-    /// <summary>Of both kinds of element.</summary>
+    /// <summary>The size of a leaf or branch element.</summary>
     public const int ElementBytes = 16;
 
     public const int LeafFlagsOffset = 0;
@@ -50,7 +50,7 @@ internal static class PageLayout
     public const int KeyBytesMax = 32768;
     public const int ValueBytesMax = int.MaxValue - 1;
 
-    /// <summary>In the count of a free list: the real count stands in the first element.</summary>
+    /// <summary>A free list count that means that the first element holds the real count.</summary>
     public const ushort CountElsewhere = 0xFFFF;
 
     /// <summary>Pages 0 and 1 are the two meta pages.</summary>
@@ -59,9 +59,9 @@ internal static class PageLayout
     public const int PageSizeMin = 1024;
     public const int PageSizeMax = 1024 << 14;
 
-    /// <summary>No tree of ours comes near; a descent that passes it goes round in a circle.</summary>
+    /// <summary>Far deeper than any real tree. A descent beyond this depth indicates a cycle.</summary>
     public const int DepthMax = 24;
 
-    /// <summary>Of buckets in buckets; etcd has one level.</summary>
+    /// <summary>The maximum depth of nested buckets. etcd uses one level.</summary>
     public const int NestingMax = 100;
 }

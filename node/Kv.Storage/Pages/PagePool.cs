@@ -1,15 +1,15 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>Decides when a page may be written to again: once no pinned state reaches it. A page made in transaction b
-/// and left out by transaction f is reached by the states b to f-1. So it hangs on the newest pinned of these; when
-/// that one is unpinned for good, it moves on to the next older one if that reaches it too, and else it is free.
+/// <summary>Decides when a freed page can be reused: when no pinned state references it. A page allocated in
+/// transaction b and freed in f is referenced by states b to f-1. It is listed under the newest pinned one. When that
+/// state loses its last pin, the page moves to the next older state that references it, or becomes free.
 /// <code>
-/// states    3    7    8         readers hold 3 and 7; 8 is current, 9 is being written
-/// page made in 5, left out by 8:  hangs on 7, and is free after it: 3 is older than the page
-/// page made in 2, left out by 8:  hangs on 7, then on 3, then free
+/// states    3    7    8         readers pin 3 and 7; 8 is current, 9 is being written
+/// page allocated in 5, freed in 8:  waits for 7 only, because 3 is older than the page
+/// page allocated in 2, freed in 8:  waits for 7, then for 3
 /// </code>
-/// So one old reader keeps what it sees, and not all that was written since. The writer's alone; readers only pin and
-/// unpin.</summary>
+/// An old reader thus holds only the pages that it can see, not all pages written since. Only the writer
+/// uses this class; readers just pin and unpin states.</summary>
 internal sealed class PagePool
 {
     private readonly FreePages _free = new();
@@ -24,7 +24,7 @@ internal sealed class PagePool
 
     public FreePages Free => _free;
 
-    /// <summary>Oldest first; the last is the current one. Some may have lost their last pin since.</summary>
+    /// <summary>The states from oldest to current. Some may no longer be pinned.</summary>
     public IReadOnlyList<CommittedState> States => _states;
 
     /// <summary>Pages that wait for a state to be unpinned.</summary>
@@ -42,8 +42,8 @@ internal sealed class PagePool
 
     public FreedRun ToFreedRun(PageId start, int count) => new(start, count, _births.Get(start));
 
-    /// <summary>Adds the state that a commit made and that left out <paramref name="freed"/>. The state before the one
-    /// it builds on has lost its meta page to it, and with that the writer's pin.</summary>
+    /// <summary>Adds the state of a commit that freed the pages in <paramref name="freed"/>. The commit overwrote the
+    /// meta page from two commits ago, so the writer unpins that state.</summary>
     public void Publish(CommittedState next, IReadOnlyList<FreedRun> freed)
     {
         _states[^1].LastSeenHere.AddRange(freed);
@@ -54,8 +54,8 @@ internal sealed class PagePool
             _states[^3].Unpin();
     }
 
-    /// <summary>Frees what the states that are no longer pinned were the last to reach. Newest first, so that a page
-    /// passes through several of them in one go.</summary>
+    /// <summary>Frees the pages that only unpinned states reference. It goes from newest to oldest, so one pass can
+    /// move a page through several states.</summary>
     public void Reclaim()
     {
         long freeBefore = _free.Count;
@@ -80,7 +80,7 @@ internal sealed class PagePool
         WaitingCount -= _free.Count - freeBefore;
     }
 
-    /// <summary>Takes back the writer's pins; what is still mapped then is so for readers.</summary>
+    /// <summary>Releases the writer's pins. After that, only readers keep the file mapped.</summary>
     public void UnpinAll()
     {
         for (int index = Math.Max(0, _states.Count - 2); index < _states.Count; index++)

@@ -1,7 +1,7 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>The pages that a transaction will write, as bytes. Pages are mostly numbered and made in the same order,
-/// so neighbours in the file are neighbours in memory too and leave in one write.</summary>
+/// <summary>Buffers the pages that a transaction writes. Pages are usually built in ID order, so pages that are
+/// adjacent in the file are adjacent in memory too and need only one write.</summary>
 internal sealed unsafe class PageWriter(int pageSize) : IDisposable
 {
     private const int ChunkBytes = 1 << 20;
@@ -12,8 +12,8 @@ internal sealed unsafe class PageWriter(int pageSize) : IDisposable
 
     public int PageCount { get; private set; }
 
-    /// <summary>The bytes of pages <paramref name="start"/> and following, to be filled by the caller, all of
-    /// them.</summary>
+    /// <summary>Returns an uninitialized buffer for the pages from <paramref name="start"/>. The caller must fill all
+    /// of it.</summary>
     public Span<byte> Add(PageId start, int count)
     {
         int bytes = checked(count * pageSize);

@@ -1,8 +1,8 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>A view of the file as one commit left it. Nothing it shows changes until it is disposed, whatever is
-/// written meanwhile; the price is that no page it can see is used again, so that a reader kept for long makes the
-/// file grow. May be read by several threads; disposed once none reads any more.</summary>
+/// <summary>An immutable view of the file at one commit. Its pages cannot be reused until it is disposed, so a
+/// long-lived transaction makes the file grow. Several threads may read it; dispose it when all have finished.
+/// </summary>
 public sealed class ReadTransaction : IDisposable
 {
     private readonly PageFile _file;
@@ -14,13 +14,13 @@ public sealed class ReadTransaction : IDisposable
         _state = state;
     }
 
-    /// <summary>Of the file.</summary>
+    /// <summary>The path of the database file.</summary>
     public string Path => State.Path;
 
-    /// <summary>Of the commit that it shows.</summary>
+    /// <summary>The ID of the commit that this transaction reads.</summary>
     public ulong Id => State.Id;
 
-    /// <summary>The length of a snapshot of it: see <see cref="ReadSnapshot"/>.</summary>
+    /// <summary>The size of a snapshot of this transaction; see <see cref="ReadSnapshot"/>.</summary>
     public long Bytes => State.Meta.Length;
 
     /// <summary>The bucket that holds the top-level buckets.</summary>
@@ -30,9 +30,9 @@ public sealed class ReadTransaction : IDisposable
 
     public bool TryOpenBucket(ReadOnlySpan<byte> name, out Bucket bucket) => Root.TryOpenBucket(name, out bucket);
 
-    /// <summary>Fills <paramref name="destination"/> with bytes of a page file that holds just what this transaction
-    /// shows, from <paramref name="offset"/> of that file on; the count is short only at its end. The file has both
-    /// meta pages, for this transaction and the one before, then the pages as they lie in ours.</summary>
+    /// <summary>Reads this transaction as a standalone database file, from <paramref name="offset"/> into
+    /// <paramref name="destination"/>. Returns a short count only at the end. The file has two generated meta pages,
+    /// with this transaction's ID and the previous one, followed by the unchanged data pages.</summary>
     public int ReadSnapshot(long offset, Span<byte> destination)
     {
         var meta = State.Meta;

@@ -3,8 +3,8 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>The list of free pages as a page of the file: all that a file opened anew may write to, so also the pages
-/// that some reader keeps now. Drawn in <see cref="PageLayout"/>.</summary>
+/// <summary>Reads and writes the on-disk free list. It includes pages that readers still pin, because they are free
+/// after a restart. See <see cref="PageLayout"/> for the format.</summary>
 internal static unsafe class StoredFreeList
 {
     public static int PageCount(CommittedState state) => (int)*(uint*)(Locate(state) + OverflowOffset) + 1;
@@ -37,10 +37,11 @@ internal static unsafe class StoredFreeList
         }
     }
 
-    /// <summary>Writes all that is free, waits to be, or is left out by this transaction.</summary>
+    /// <summary>Writes the IDs of all pages that are free, wait to become free, or are freed by this transaction.
+    /// </summary>
     public static PageId Save(WriteTransaction transaction, PagePool pool)
     {
-        // Taking pages for the list can only make it shorter.
+        // This is an upper bound, because allocating pages for the list can only shorten it.
         long most = pool.Free.Count + pool.WaitingCount;
         foreach (var run in transaction.Freed)
             most += run.Count;

@@ -1,21 +1,21 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>Turns the nodes of one tree into pages, from the leaves up: small nodes are joined with a neighbour, large
-/// ones cut into page-sized parts, and each parent learns the pages and first keys of its children's parts. All of them
-/// go to new places, so that the committed tree stays whole.</summary>
+/// <summary>Writes a tree's dirty nodes to pages, from the leaves up. Small nodes are merged with a sibling, large ones
+/// are split, and each parent gets its children's new page IDs and first keys. All nodes go to new pages, so the
+/// committed tree stays intact.</summary>
 internal readonly struct TreeSpill(WriteTransaction transaction, double fillPercent)
 {
     private const double FillPercentMin = 0.1;
 
-    // A branch of one child is a detour, and a node that is cut must leave as many on both sides.
+    // A branch needs at least two children to be useful, and a split must leave two elements on each side.
     private const int BranchItemsMin = 2;
     private const int LeafItemsMin = 1;
     private const int PartItemsMin = 2;
 
     private int PageSize => transaction.PageSize;
 
-    /// <summary>Joins what has become too small with a neighbour, and returns the root: a branch that is left with one
-    /// child gives way to it.</summary>
+    /// <summary>Merges undersized nodes with a sibling and returns the new root. A root with only one child is replaced
+    /// by that child.</summary>
     public Node Rebalance(Node root)
     {
         RebalanceChildren(root);
@@ -72,11 +72,12 @@ internal readonly struct TreeSpill(WriteTransaction transaction, double fillPerc
             }
             else if (branch.Count == 1)
             {
-                break; // no neighbour: the branch itself is now too small
+                break; // no sibling: the branch itself is now too small
             }
             else
             {
-                // What they make together may still be too small, or too large: that is for the next look, or the cut.
+                // Check the merged node again, because it may still be too small. If it is too large, it is split
+                // later.
                 at = Math.Max(at, 1);
                 Join(branch, at - 1);
                 at--;
@@ -143,7 +144,8 @@ internal readonly struct TreeSpill(WriteTransaction transaction, double fillPerc
 
     private int PagesFor(long bytes) => checked((int)((bytes + PageSize - 1) / PageSize));
 
-    /// <summary>Where the part that begins at <paramref name="from"/> ends, and what it takes.</summary>
+    /// <summary>Returns the end index and size of the part that starts at <paramref name="from"/> when the node is
+    /// split.</summary>
     private int Cut(Node node, int from, long bytesLeft, out long bytes)
     {
         bytes = bytesLeft;

@@ -3,13 +3,12 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>Looks for everything that can be wrong with a page file, and goes on after each finding. A sound file has
-/// two meta pages, and each page after them is reached from the root exactly once, or is free; each page is what its
-/// header says, its elements lie inside it in ascending order, and all keys below a branch element lie between that
-/// element's key and the next's.</summary>
+/// <summary>Checks a database file and collects all problems. In a valid file, each page after the two meta pages is
+/// either free or referenced exactly once. Each page matches its header, and its elements are in bounds and sorted. All
+/// keys under a branch element are between that element's key and the next one's.</summary>
 internal sealed class Verifier
 {
-    // A file in ruins needs no longer list.
+    // Limits the report for a badly damaged file.
     private const int FaultsMax = 1000;
 
     private readonly PageFile _file;
@@ -224,7 +223,7 @@ internal sealed class Verifier
         }
     }
 
-    // False if it was reached before: what is below was looked at then, and may even contain this.
+    // Returns false if the page was already visited. It must not be followed again, because it may be part of a cycle.
     private bool Reach(PageId start, int count)
     {
         bool isFirst = true;

@@ -1,6 +1,6 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>What <see cref="PageFile.Verify"/> found. Pages are counted with all that belong to them.</summary>
+/// <summary>The result of <see cref="PageFile.Verify"/>. Page counts include overflow pages.</summary>
 public sealed record VerifyReport(
     IReadOnlyList<PageFault> Faults,
     long PageCount,
@@ -11,7 +11,7 @@ public sealed record VerifyReport(
     public bool IsClean => Faults.Count == 0;
 }
 
-/// <summary>Something wrong with a page, or with the pages from <paramref name="Page"/> on.</summary>
+/// <summary>A problem with a page, or with a run of pages that starts at <paramref name="Page"/>.</summary>
 public readonly record struct PageFault(PageId Page, string Finding)
 {
     public override string ToString() => $"page {Page}: {Finding}";

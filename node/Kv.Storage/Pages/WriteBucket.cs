@@ -4,8 +4,8 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>A bucket inside a write transaction: what is put is seen at once by whoever asks here, and by readers that
-/// begin after the commit. Spans that it returns are valid until the next change.</summary>
+/// <summary>A bucket in a write transaction. Changes are visible immediately in this transaction, and to readers that
+/// start after the commit. Returned spans are valid until the next change.</summary>
 public sealed class WriteBucket
 {
     private readonly WriteTransaction _transaction;
@@ -22,11 +22,11 @@ public sealed class WriteBucket
         _sequence = header.Sequence;
     }
 
-    /// <summary>How full pages are made where a node is cut: high for keys that only ever grow, so that what is left
-    /// behind stays full; a half leaves room for keys between.</summary>
+    /// <summary>How full to make pages when a node is split. Use a high value for append-only keys; 0.5 leaves room for
+    /// later inserts.</summary>
     public double FillPercent { get; set; } = 0.5;
 
-    /// <summary>A number kept with the bucket for its owner's use.</summary>
+    /// <summary>bbolt's per-bucket sequence number, for use by the application.</summary>
     public ulong Sequence
     {
         get => _sequence;
@@ -38,15 +38,16 @@ public sealed class WriteBucket
         }
     }
 
-    /// <summary>The value of <paramref name="key"/>; false if there is none, or a bucket.</summary>
+    /// <summary>Gets the value of <paramref name="key"/>. Returns false if the key is missing or names a bucket.
+    /// </summary>
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         RequireOpen();
         return _tree.TryFind(key, out value, out bool isBucket) && !isBucket;
     }
 
-    /// <summary>Puts a value of 1 GiB at most under a key of 1 to 32,768 bytes that has no bucket. Both are
-    /// copied.</summary>
+    /// <summary>Stores copies of a key (1 to 32,768 bytes) and a value (at most 1 GiB). The key must not name a bucket.
+    /// </summary>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         RequireOpen();
@@ -55,7 +56,7 @@ public sealed class WriteBucket
         _tree.Set(key, value, isBucket: false);
     }
 
-    /// <summary>False if there was no such key, or a bucket.</summary>
+    /// <summary>Returns false if the key is missing or names a bucket.</summary>
     public bool Delete(ReadOnlySpan<byte> key)
     {
         RequireOpen();
@@ -76,7 +77,7 @@ public sealed class WriteBucket
         return true;
     }
 
-    /// <summary>The name must not have a value.</summary>
+    /// <summary>Opens or creates a nested bucket. The name must not be in use as an ordinary key.</summary>
     public WriteBucket CreateBucketIfMissing(ReadOnlySpan<byte> name)
     {
         if (TryOpenBucket(name, out var bucket))
@@ -93,7 +94,7 @@ public sealed class WriteBucket
         return bucket!;
     }
 
-    /// <summary>Deletes a bucket and all in it; false if there was none.</summary>
+    /// <summary>Deletes a nested bucket and its contents. Returns false if it does not exist.</summary>
     public bool DeleteBucket(ReadOnlySpan<byte> name)
     {
         if (!TryOpenBucket(name, out var bucket))
@@ -106,8 +107,8 @@ public sealed class WriteBucket
         return true;
     }
 
-    /// <summary>Makes pages of all that changed in here and below, and returns the root's. The bucket is of no more use
-    /// then.</summary>
+    /// <summary>Writes the changes in this bucket and its nested buckets to pages, and returns the root page. The
+    /// bucket cannot be used afterwards.</summary>
     internal PageId Spill()
     {
         SpillBuckets();
@@ -154,7 +155,7 @@ public sealed class WriteBucket
         return value;
     }
 
-    /// <summary>A bucket that is one small leaf with no bucket in it lives in its parent, without a page.</summary>
+    /// <summary>A bucket that is one small leaf without nested buckets is stored inline in its parent.</summary>
     private bool CanBeInline(Node root)
     {
         if (!root.IsLeaf || root.Bytes > _transaction.PageSize / 4)

@@ -1,7 +1,6 @@
 namespace Kv.Storage.Pages;
 
-/// <summary>What a write transaction works with, kept from one to the next so that a commit makes next to no
-/// garbage.</summary>
+/// <summary>Buffers and nodes that write transactions reuse, so that a commit allocates almost nothing.</summary>
 internal sealed class WriteMemory(int pageSize) : IDisposable
 {
     private const int KeyChunkBytes = 256 << 10;
@@ -23,7 +22,7 @@ internal sealed class WriteMemory(int pageSize) : IDisposable
         return _nodes[_used++];
     }
 
-    /// <summary>Takes back all that was taken.</summary>
+    /// <summary>Makes all memory available for the next transaction.</summary>
     public void Reset()
     {
         for (int index = 0; index < _used; index++)

@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>The one transaction that may change the file. It works in memory on what the last commit left, and writes
-/// only to pages that no tree on the disk can reach; then one meta page makes it all true at once. Disposed without
-/// <see cref="Commit"/>, it leaves nothing behind.</summary>
+/// <summary>The file's single write transaction. It collects changes in memory and writes them only to pages that no
+/// committed tree references. Writing a meta page then commits them atomically. Disposing it without
+/// <see cref="Commit"/> rolls it back.</summary>
 public sealed class WriteTransaction : IDisposable
 {
     private readonly PageFile _file;
@@ -27,7 +27,7 @@ public sealed class WriteTransaction : IDisposable
     /// <summary>The bucket that holds the top-level buckets.</summary>
     public WriteBucket Root { get; }
 
-    /// <summary>What the last commit left, on which this one builds.</summary>
+    /// <summary>The committed state on which this transaction is based.</summary>
     internal CommittedState State { get; }
 
     internal Arena Memory => _memory.Keys;
@@ -38,20 +38,20 @@ public sealed class WriteTransaction : IDisposable
 
     internal bool IsEnded { get; private set; }
 
-    /// <summary>With what was allocated here at the end of the file.</summary>
+    /// <summary>The high water mark, including the pages that this transaction has appended.</summary>
     internal ulong HighWater { get; set; }
 
-    /// <summary>Whether free pages at the end are given up at commit.</summary>
+    /// <summary>Whether the commit releases the free pages at the end of the file.</summary>
     internal bool IsCompacting { get; init; }
 
     internal ICommitObserver? Observer { get; init; }
 
     internal PagePool Pool => _file.Pool;
 
-    /// <summary>Pages that the committed tree has and this one will not have.</summary>
+    /// <summary>The pages of the committed tree that this transaction has freed.</summary>
     internal IReadOnlyList<FreedRun> Freed => _freed;
 
-    /// <summary>Free pages that this transaction took to write to.</summary>
+    /// <summary>The free pages that this transaction has allocated.</summary>
     internal IReadOnlyList<(PageId Start, int Count)> Taken => _taken;
 
     public WriteBucket CreateBucketIfMissing(ReadOnlySpan<byte> name) => Root.CreateBucketIfMissing(name);
@@ -61,8 +61,8 @@ public sealed class WriteTransaction : IDisposable
 
     public bool DeleteBucket(ReadOnlySpan<byte> name) => Root.DeleteBucket(name);
 
-    /// <summary>Returns when all of it would survive a loss of power. A failure is final for the whole file: what the
-    /// disk then holds is known only after opening it anew.</summary>
+    /// <summary>Commits durably. After a failure the file must be reopened, because its contents on disk are unknown.
+    /// </summary>
     public void Commit()
     {
         Invariant.Require(!IsEnded);
@@ -107,7 +107,7 @@ public sealed class WriteTransaction : IDisposable
         return true;
     }
 
-    /// <summary>Of pages that were allocated and, while committing, found not to be needed.</summary>
+    /// <summary>Returns allocated pages that the commit did not need.</summary>
     internal void GiveBack(PageId start, int count) => _file.Pool.Free.Add(start, count);
 
     internal void Free(PageId start, int count) => _freed.Add(_file.Pool.ToFreedRun(start, count));
@@ -132,7 +132,7 @@ public sealed class WriteTransaction : IDisposable
         return node;
     }
 
-    /// <summary>The child of a branch as a node.</summary>
+    /// <summary>Returns a branch's child, loading it as a node if necessary.</summary>
     internal Node LoadChild(Node branch, int index)
     {
         var child = branch.Child(index);

@@ -2,10 +2,9 @@ using static Kv.Storage.Pages.PageLayout;
 
 namespace Kv.Storage.Pages;
 
-/// <summary>The tree of one bucket inside a write transaction. A change unpacks the pages from the root to its leaf
-/// into nodes and is made there; pages are made of nodes only at commit. The leaf of the last change is remembered with
-/// the bounds of its keys: changes in ascending order, above all appends at the end, find their leaf without a
-/// descent.</summary>
+/// <summary>The tree of one bucket in a write transaction. A change loads the pages from the root to the leaf as nodes,
+/// and the commit turns them back into pages. The last modified leaf is cached with its key range, so ascending writes,
+/// especially appends, skip the descent.</summary>
 internal sealed unsafe class WriteTree
 {
     private readonly WriteTransaction _transaction;
@@ -19,7 +18,7 @@ internal sealed unsafe class WriteTree
         _header = header;
     }
 
-    /// <summary>As committed; 0 if the bucket is inline.</summary>
+    /// <summary>The committed root page; 0 if the bucket is inline.</summary>
     public PageId RootPage => _header.Root;
 
     public bool IsInline => _header.IsInline;
@@ -71,7 +70,7 @@ internal sealed unsafe class WriteTree
 
     public bool Remove(ReadOnlySpan<byte> key, bool isBucket)
     {
-        // Nothing is unpacked for a key that is not there.
+        // Do not dirty any pages if the key does not exist.
         if (!_finger.Covers(key) && !TryFind(key, out _, out _))
             return false;
 
@@ -84,7 +83,7 @@ internal sealed unsafe class WriteTree
         return true;
     }
 
-    /// <summary>Unpacks the way to the leaf where <paramref name="key"/> belongs.</summary>
+    /// <summary>Loads the nodes on the path to the leaf where <paramref name="key"/> belongs.</summary>
     public Node Reach(ReadOnlySpan<byte> key)
     {
         if (_finger.Covers(key))
@@ -110,8 +109,8 @@ internal sealed unsafe class WriteTree
         return node;
     }
 
-    /// <summary>Unpacks the node <paramref name="depth"/> steps below the root on the way to <paramref name="key"/>,
-    /// which makes it, and those above it, go to other pages.</summary>
+    /// <summary>Loads the node at <paramref name="depth"/> on the path to <paramref name="key"/>. The commit then moves
+    /// it and its ancestors to new pages.</summary>
     public Node Unpack(ReadOnlySpan<byte> key, int depth)
     {
         var node = Root();
@@ -120,10 +119,9 @@ internal sealed unsafe class WriteTree
         return node;
     }
 
-    /// <summary>Unpacks the root if it still has to be.</summary>
     public Node Root() => _root ??= _transaction.Load(CommittedRoot(), isInline: IsInline);
 
-    /// <summary>Joins nodes that became too small. Must come before <see cref="Spill"/>.</summary>
+    /// <summary>Merges undersized nodes. Must be called before <see cref="Spill"/>.</summary>
     public void Rebalance()
     {
         _transaction.Observer?.OnRebalancing();
@@ -132,10 +130,10 @@ internal sealed unsafe class WriteTree
         _transaction.Observer?.OnRebalanced();
     }
 
-    /// <summary>Makes pages of all nodes and returns the root's.</summary>
+    /// <summary>Writes all nodes to pages and returns the root page.</summary>
     public PageId Spill(double fillPercent) => new TreeSpill(_transaction, fillPercent).Spill(Root());
 
-    /// <summary>Frees all pages; <paramref name="onBucket"/> is told of each bucket found in the tree.</summary>
+    /// <summary>Frees all pages, and calls <paramref name="onBucket"/> for each nested bucket.</summary>
     public void Free(FoundBucket onBucket)
     {
         if (_root is not null)

@@ -1,17 +1,17 @@
 namespace Kv.Storage.Snap;
 
-/// <summary>Is told how the saving of a <c>.snap</c> file gets on, for metrics, by whoever saves it.</summary>
+/// <summary>Observes the phases of saving a <c>.snap</c> file, for metrics. Called on the saving thread.</summary>
 public interface ISnapObserver
 {
     void OnSaving();
 
-    /// <summary>The bytes are made, and are about to be written.</summary>
+    /// <summary>Called after encoding, before writing.</summary>
     void OnEncoded();
 
     void OnSyncing();
 
     void OnSynced();
 
-    /// <summary>The file is there under its name, durable.</summary>
+    /// <summary>Called when the file is durable under its final name.</summary>
     void OnSaved();
 }

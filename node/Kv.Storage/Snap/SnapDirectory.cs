@@ -10,8 +10,8 @@ public static class SnapDirectory
     private const string Suffix = ".snap";
     private const int NameLength = 16 + 1 + 16 + 5;
 
-    /// <summary>Writes a file that is there as a whole or not at all, and returns when it is on disk. Beginnings left
-    /// by a crash are called <c>tmp*</c>, which every start removes.</summary>
+    /// <summary>Writes a file atomically and durably. A crash may leave a <c>tmp*</c> file, which the next start
+    /// deletes.</summary>
     public static void Save(IDisk disk, string directory, SnapFile snap, ISnapObserver? observer = null)
     {
         observer?.OnSaving();
@@ -32,8 +32,8 @@ public static class SnapDirectory
         observer?.OnSaved();
     }
 
-    /// <summary>The newest sound file that is one of <paramref name="wanted"/>, the snapshots of the log; null if there
-    /// is none. Damaged ones on the way are renamed <c>.broken</c> and told.</summary>
+    /// <summary>Loads the newest valid file that matches one of the WAL snapshots in <paramref name="wanted"/>, or
+    /// returns null. Newer files that are damaged are renamed to <c>.broken</c> and reported.</summary>
     public static SnapFile? LoadNewest(
         IDisk disk, string directory, IReadOnlyList<LogSnapshot> wanted, Action<string, string> onBroken)
     {
@@ -53,11 +53,11 @@ public static class SnapDirectory
         return null;
     }
 
-    /// <summary>Where the file that belongs to a snapshot of the log is, if it exists.</summary>
+    /// <summary>The path of the file for a WAL snapshot. The file may not exist.</summary>
     public static string PathOf(string directory, in LogSnapshot snapshot) =>
         Path.Combine(directory, Name(snapshot.Term, snapshot.Index));
 
-    /// <summary>Reads one file; null with <paramref name="fault"/> if it is damaged.</summary>
+    /// <summary>Reads one file. If it is damaged, returns null and sets <paramref name="fault"/>.</summary>
     public static SnapFile? Load(IDisk disk, string path, out string fault)
     {
         using IFile file = disk.Open(path, FileAccessMode.Read);

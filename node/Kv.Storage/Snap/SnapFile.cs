@@ -3,14 +3,14 @@ using Kv.Storage.Wire;
 
 namespace Kv.Storage.Snap;
 
-/// <summary>What a <c>.snap</c> file holds: the members as of an index of the log, and the document of etcd's old store
-/// that lists them (JSON; nothing else is in it). The keys are in the page file.
+/// <summary>The contents of a <c>.snap</c> file: the membership at a log index, and etcd's v2 store as JSON, which
+/// lists the members. The v3 keys are in the database file.
 /// <code>
-/// snappb.snapshot   1 crc    CRC-32C of what follows
-///                   2 data   raftpb.Snapshot   1 data      the document
+/// snappb.snapshot   1 crc    CRC-32C of the data
+///                   2 data   raftpb.Snapshot   1 data      the v2 store
 ///                                              2 metadata  1 conf_state  2 index  3 term
 /// </code>
-/// etcd up to 3.6 starts from it, so it has to be there for a step back to those.</summary>
+/// etcd up to 3.6 needs this file to start, so it is required for a rollback to those versions.</summary>
 public sealed record SnapFile(ulong Index, ulong Term, LogConfState Members, ReadOnlyMemory<byte> Document)
 {
     private const int CrcField = 1;
@@ -35,7 +35,7 @@ public sealed record SnapFile(ulong Index, ulong Term, LogConfState Members, Rea
         return file.Written.ToArray();
     }
 
-    /// <summary>Reads a whole file; null with <paramref name="fault"/> if it is none.</summary>
+    /// <summary>Parses a whole file. If it is invalid, returns null and sets <paramref name="fault"/>.</summary>
     public static SnapFile? Decode(ReadOnlySpan<byte> file, out string fault)
     {
         ulong checksum = 0;

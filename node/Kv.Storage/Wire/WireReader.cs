@@ -2,9 +2,8 @@ using System.Buffers.Binary;
 
 namespace Kv.Storage.Wire;
 
-/// <summary>Walks over the fields of one protobuf message in place. As little of protobuf as the files need: a field is
-/// a number or a run of bytes, unknown ones are passed over, and what cannot be read ends the walk with
-/// <see cref="IsMalformed"/> set.</summary>
+/// <summary>A minimal protobuf reader for the on-disk formats. It iterates over numeric and length-delimited fields
+/// without copying, and skips unknown ones. Invalid input stops it and sets <see cref="IsMalformed"/>.</summary>
 internal ref struct WireReader(ReadOnlySpan<byte> message)
 {
     private const int FieldShift = 3;
@@ -12,20 +11,20 @@ internal ref struct WireReader(ReadOnlySpan<byte> message)
 
     private ReadOnlySpan<byte> _rest = message;
 
-    /// <summary>The field just read; 0 before the first.</summary>
+    /// <summary>The current field number; 0 before the first field.</summary>
     public int Field { get; private set; }
 
-    /// <summary>Its value, if it is a number.</summary>
+    /// <summary>The value of the current field, if it is numeric.</summary>
     public ulong Number { get; private set; }
 
-    /// <summary>Its value, if it is a run of bytes.</summary>
+    /// <summary>The value of the current field, if it is length-delimited.</summary>
     public ReadOnlySpan<byte> Bytes { get; private set; }
 
     public bool IsNumber { get; private set; }
 
     public bool IsMalformed { get; private set; }
 
-    /// <summary>Goes to the next field; false at the end, or at what is no field.</summary>
+    /// <summary>Moves to the next field. Returns false at the end or on invalid input.</summary>
     public bool Next()
     {
         if (_rest.IsEmpty)
@@ -60,7 +59,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> message)
         }
     }
 
-    /// <summary>Takes the numbers of a repeated field, which stand one to a field or packed into one.</summary>
+    /// <summary>Adds the values of a repeated numeric field, packed or unpacked, to the list.</summary>
     public void AddNumbersTo(List<ulong> numbers)
     {
         if (IsNumber)

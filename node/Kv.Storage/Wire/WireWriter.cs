@@ -2,11 +2,11 @@ using System.Numerics;
 
 namespace Kv.Storage.Wire;
 
-/// <summary>Writes the fields of one protobuf message into a span that has room for them. Numbers are written even if
-/// they are zero, as etcd up to 3.6 does: every reader takes that, and some demand it.</summary>
+/// <summary>Writes protobuf fields into a span, which must be large enough. Zero values are written too, as in etcd up
+/// to 3.6, because all readers accept them and some require them.</summary>
 internal ref struct WireWriter(Span<byte> target)
 {
-    /// <summary>No number or length takes more, with its tag.</summary>
+    /// <summary>The maximum size of a tag plus a varint.</summary>
     public const int FieldBytesMax = 11;
 
     private const int NumberKind = 0;
@@ -18,7 +18,7 @@ internal ref struct WireWriter(Span<byte> target)
 
     public readonly ReadOnlySpan<byte> Written => _target[..Count];
 
-    /// <summary>How many bytes a number takes, without a tag.</summary>
+    /// <summary>The size of a number as a varint, without a tag.</summary>
     public static int LengthOf(ulong number) => ((BitOperations.Log2(number | 1) * 9) + 73) / 64;
 
     public void Number(int field, ulong number)
@@ -34,7 +34,7 @@ internal ref struct WireWriter(Span<byte> target)
         Count += bytes.Length;
     }
 
-    /// <summary>The tag and the length of a run of bytes, which the caller puts after it.</summary>
+    /// <summary>Writes the tag and length of a length-delimited field. The caller writes its bytes.</summary>
     public void Length(int field, int length)
     {
         Put((ulong)((field << 3) | BytesKind));

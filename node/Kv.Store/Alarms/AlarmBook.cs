@@ -4,15 +4,14 @@ using Google.Protobuf;
 
 namespace Kv.Store;
 
-/// <summary>Which members have raised which alarm, as the log says; kept in bucket "alarm", whose keys are the encoded
-/// alarms and whose values are empty. Changed on the apply lane, read from any thread: what is read is replaced
-/// whole.</summary>
+/// <summary>The cluster's active alarms. They are stored in the "alarm" bucket, with the encoded alarm as the key and
+/// an empty value. The apply thread changes them by replacing an immutable array, so any thread may read.</summary>
 public sealed class AlarmBook
 {
     private readonly Backend _backend;
     private volatile AlarmMember[] _raised;
 
-    /// <exception cref="Kv.Storage.CorruptDataException">A row is no alarm.</exception>
+    /// <exception cref="Kv.Storage.CorruptDataException">A row is not a valid alarm.</exception>
     public AlarmBook(Backend backend)
     {
         _backend = backend;
@@ -20,22 +19,22 @@ public sealed class AlarmBook
         Publish();
     }
 
-    /// <summary>Whether a member has no space: then nothing may be written that takes any.</summary>
+    /// <summary>Whether a NOSPACE alarm is active, which blocks writes that use space.</summary>
     public bool HasNoSpace { get; private set; }
 
-    /// <summary>Whether members were found to differ: then nothing may be written at all.</summary>
+    /// <summary>Whether a CORRUPT alarm is active, which blocks all writes.</summary>
     public bool IsCorrupt { get; private set; }
 
-    /// <summary>The alarms of a kind, or all for kind NONE. Not to be changed.</summary>
+    /// <summary>Returns the alarms of a type, or all alarms for NONE. The caller must not modify them.</summary>
     public IEnumerable<AlarmMember> Raised(AlarmType kind) =>
         _raised.Where(alarm => kind == AlarmType.None || alarm.Alarm == kind);
 
-    /// <summary>The alarms as Status tells of them.</summary>
+    /// <summary>The alarms as text for the Status response.</summary>
     public IEnumerable<string> Texts() => _raised.Select(alarm => string.Create(
         CultureInfo.InvariantCulture,
         $"memberID:{alarm.MemberID} alarm:{alarm.Alarm.ToString().ToUpperInvariant()} "));
 
-    /// <summary>Raises an alarm, or finds it raised.</summary>
+    /// <summary>Raises an alarm, or returns the existing one.</summary>
     public AlarmMember Activate(ulong memberId, AlarmType kind)
     {
         if (Find(memberId, kind) is { } known)
@@ -48,7 +47,7 @@ public sealed class AlarmBook
         return alarm;
     }
 
-    /// <summary>Ends an alarm; null if it was not raised.</summary>
+    /// <summary>Clears an alarm. Returns null if it was not active.</summary>
     public AlarmMember? Deactivate(ulong memberId, AlarmType kind)
     {
         AlarmMember? alarm = Find(memberId, kind);
@@ -61,7 +60,7 @@ public sealed class AlarmBook
         return alarm;
     }
 
-    /// <summary>Forgets all, and says what another store says. The apply lane's.</summary>
+    /// <summary>Replaces all alarms with those of another store. Call on the apply thread.</summary>
     internal void Restore(IBucketReader from)
     {
         _raised = Load(from);

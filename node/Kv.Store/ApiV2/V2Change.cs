@@ -7,10 +7,9 @@ using Google.Protobuf;
 
 namespace Kv.Store;
 
-/// <summary>What a request of etcd 3.5 or older to its v2 store says, which then held the members: the version of the
-/// cluster, or what a member says of itself. Those that concern something else have no meaning any more, and here
-/// neither.</summary>
-/// <param name="Said">Its name and client URLs count, of the member <paramref name="Member"/>.</param>
+/// <summary>The effect of a v2 request from etcd 3.5 or older, which kept the membership in its v2 store. The request
+/// may set the cluster version or a member's attributes. All other v2 requests are ignored.</summary>
+/// <param name="Said">The new attributes of <paramref name="Member"/>. Only the name and client URLs are used.</param>
 internal sealed record V2Change(string? Version, ulong Member, ClusterMember? Said)
 {
     private const string MembersPath = "/0/members/";
@@ -19,11 +18,12 @@ internal sealed record V2Change(string? Version, ulong Member, ClusterMember? Sa
 
     private static readonly V2Change Nothing = new(null, 0, null);
 
-    /// <summary>Reads an entry that stands in the log bare or in a frame; false if it is no request at all.</summary>
+    /// <summary>Parses a v2 request, which may be wrapped in an InternalRaftRequest. Returns false if the entry is not
+    /// a valid request.</summary>
     public static bool TryRead(ReadOnlySpan<byte> entry, [NotNullWhen(true)] out V2Change? change) =>
         TryRead(entry, out change, out _);
 
-    /// <summary>The same, with the request itself.</summary>
+    /// <summary>Parses a v2 request, and also returns the request itself.</summary>
     public static bool TryRead(
         ReadOnlySpan<byte> entry, [NotNullWhen(true)] out V2Change? change, [NotNullWhen(true)] out Request? request)
     {
@@ -49,7 +49,7 @@ internal sealed record V2Change(string? Version, ulong Member, ClusterMember? Sa
         }
         catch (InvalidProtocolBufferException)
         {
-            return null; // bare
+            return null; // not wrapped
         }
     }
 

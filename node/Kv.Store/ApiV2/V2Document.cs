@@ -4,16 +4,16 @@ using System.Text.Json;
 
 namespace Kv.Store;
 
-/// <summary>What the tree of a <c>.snap</c> file says; <see cref="V2StoreJson"/> draws it.</summary>
-/// <param name="Members">In the order of ids.</param>
-/// <param name="Version">Empty if the cluster had none yet.</param>
+/// <summary>The parsed v2 store of a <c>.snap</c> file. See <see cref="V2StoreJson"/> for the layout.</summary>
+/// <param name="Members">The members, sorted by ID.</param>
+/// <param name="Version">The cluster version; empty if it was not set yet.</param>
 public sealed record V2Document(
     IReadOnlyList<ClusterMember> Members, IReadOnlySet<ulong> Removed, string Version, V2Keys Keys)
 {
     /// <summary>See <see cref="SurplusLearners"/>.</summary>
     public IReadOnlyList<ClusterMember> Surplus { get; init; } = [];
 
-    /// <exception cref="JsonException">It is no such tree.</exception>
+    /// <exception cref="JsonException">The JSON is not a valid v2 store.</exception>
     public static V2Document Read(ReadOnlySpan<byte> json) => MemberJson.Read(json, static document =>
     {
         if (!MemberJson.TryGet(document, "Root", out JsonElement root))

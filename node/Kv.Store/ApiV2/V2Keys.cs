@@ -4,25 +4,25 @@ using Etcdserverpb;
 
 namespace Kv.Store;
 
-/// <summary>The keys that clients of etcd's API v2 have stored: those of a <c>.snap</c> file, then the requests of the
-/// log. kv-node does not serve them; it only has to notice them, so that it does not drop them without a word.
-/// <para>The count errs on the high side: if the outcome of a request depends on an index of the v2 store, which is not
-/// tracked here, its key counts as still there.</para></summary>
+/// <summary>Tracks the keys stored through etcd's v2 API, from a <c>.snap</c> file and the later log entries. kv-node
+/// does not serve them, but must detect them so that it does not drop them silently.
+/// <para>The count may be too high. v2 indexes are not tracked, so if a request's result depends on one, its key is
+/// assumed to exist.</para></summary>
 public sealed class V2Keys
 {
     private const string Root = "/1";
 
-    // Directories are there as well: their end takes what is below them.
+    // Includes directories, because removing one also removes its contents.
     private readonly SortedDictionary<string, Node> _nodes = new(StringComparer.Ordinal);
 
     /// <summary>How many keys there are, without directories.</summary>
     public int Count => _nodes.Values.Count(static node => !node.IsDirectory);
 
-    /// <summary>The first key in order, as a client names it; null if there is none.</summary>
+    /// <summary>The first key in sort order, without the internal prefix; null if there are no keys.</summary>
     public string? First => _nodes.Where(static pair => !pair.Value.IsDirectory)
         .Select(static pair => pair.Key[Root.Length..]).FirstOrDefault();
 
-    /// <summary>Reads the tree of a <c>.snap</c> file, from the node that holds the clients' keys.</summary>
+    /// <summary>Reads the keys from the client subtree of a <c>.snap</c> file.</summary>
     public static V2Keys Read(JsonElement root)
     {
         var keys = new V2Keys();
@@ -30,7 +30,7 @@ public sealed class V2Keys
         return keys;
     }
 
-    /// <summary>The key that an entry of the log writes by API v2; null if it does not.</summary>
+    /// <summary>Returns the v2 key that a log entry writes, or null if it writes none.</summary>
     public static string? PathOf(ReadOnlySpan<byte> entry) =>
         V2Change.TryRead(entry, out _, out Request? request)
         && request.Method is "PUT" or "POST"
@@ -139,7 +139,8 @@ public sealed class V2Keys
         }
     }
 
-    // In nanoseconds since 1970, as in requests; 0 if it never expires, which the file writes as the year 1.
+    // Returns the expiry in Unix nanoseconds, the unit that requests use. Returns 0 for no expiry, which the file
+    // stores as year 1.
     private static long ReadExpiry(JsonElement node) =>
         MemberJson.TryGet(node, "ExpireTime", out JsonElement time) && time.TryGetDateTimeOffset(out DateTimeOffset at)
         && at > DateTimeOffset.UnixEpoch

@@ -3,8 +3,8 @@ using System.Text.Json;
 
 namespace Kv.Store;
 
-/// <summary>The membership as the tree of etcd's v2 store, which is what the <c>.snap</c> files of etcd up to 3.7
-/// contain, and what 3.5 and 3.6 restore their membership from:
+/// <summary>Encodes the membership as an etcd v2 store. The <c>.snap</c> files of etcd up to 3.7 contain this tree, and
+/// 3.5 and 3.6 restore their membership from it:
 /// <code>
 /// /0/members/(id)/attributes      {"name":...,"clientURLs":[...]}, once the member has started
 ///                /raftAttributes  {"peerURLs":[...]}
@@ -13,10 +13,10 @@ namespace Kv.Store;
 ///   /version                      3.5.0
 /// /1
 /// </code>
-/// The record of past events that etcd keeps beside it is left out: a reader then starts with an empty one.</summary>
+/// etcd's event history is omitted, so a reader starts with an empty history.</summary>
 public static class V2StoreJson
 {
-    // Any number does; etcd's own is that of a lone member after its first start.
+    // Any value works. This is the index of a single-member etcd after its first start.
     private const long Index = 3;
 
     private static readonly string[] Counters =

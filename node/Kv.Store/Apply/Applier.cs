@@ -3,25 +3,24 @@ using Google.Protobuf;
 
 namespace Kv.Store;
 
-/// <summary>Applies one request of the log to the store. Runs on the apply lane.
-/// <para>The rule: the same entries make the same store on every member, whatever its flags, its release, its clock and
-/// the history of its files. What is decided here is decided from the entry and from what earlier entries made, never
-/// from a flag, a clock, a random number, the health of others or who waits for the answer. A check that needs one of
-/// those stands before the proposal, and what it found goes into the entry if applying needs it: the salt of a
-/// password, the time to live of a lease, the limit of learners.</para>
-/// <para>The order of the checks is etcd's: a corrupt cluster, then no space, then permission, then the request
-/// itself.</para></summary>
+/// <summary>Applies requests from the log to the store, on the apply thread.
+/// <para>Applying must be deterministic on every member and release. It may depend only on the entry and on the state
+/// from earlier entries: never on flags, clocks, randomness, file history, peer health or whether a client is waiting.
+/// Checks that need those run before the proposal and put their results into the entry, such as a password's salt, a
+/// lease's TTL or the learner limit.</para>
+/// <para>Checks run in etcd's order: the CORRUPT alarm, the NOSPACE alarm, permissions, then the request itself.
+/// </para></summary>
 public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
 {
     private readonly AuthApplier _auth = new(parts.Auth, parts.Tokens);
     private readonly ClusterApplier _cluster = new(parts.Members, parts.Alarms);
     private readonly ApplyChecks _checks = new(parts);
 
-    /// <summary>Applies an entry and puts what is to be answered in <paramref name="reply"/>, if somebody
-    /// waits.</summary>
+    /// <summary>Applies an entry and writes the response to <paramref name="reply"/>, which is null if no client is
+    /// waiting.</summary>
     public KvError Apply(ulong index, ulong term, ReadOnlySpan<byte> entry, Reply? reply)
     {
-        // The opening entry of a leader's term holds nothing.
+        // A leader starts its term with an empty entry.
         if (entry.IsEmpty)
             return KvError.None;
         if (!LoggedRequest.TryParse(entry, out LoggedRequest request) || request.Field == 0)
@@ -73,7 +72,7 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
         return error;
     }
 
-    // What only reads (auth_user_get and its like) has nothing to change.
+    // Read-only requests, such as auth_user_get, need no action here.
     private KvError ApplyAuth(in EntryPlace place, InternalRaftRequest request, out IMessage? answer) =>
         _auth.TryApply(place, request, out KvError error, out answer) ? error : KvError.None;
 
@@ -84,7 +83,7 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
         return error;
     }
 
-    // The keys of a lease go in one revision, and the lease in the same entry.
+    // Deletes all of the lease's keys in one revision, and then the lease itself.
     private KvError Revoke(long id)
     {
         if (!parts.Leases.TryGetKeys(id, out byte[][]? keys))

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>What is said against a request when it is applied, from the state of the store: the cluster is corrupt,
-/// there is no space, the user may not.</summary>
+/// <summary>The checks that can reject a request at apply time: the CORRUPT alarm, the NOSPACE alarm and permissions.
+/// </summary>
 internal sealed class ApplyChecks(StoreParts parts)
 {
     private const int RangeField = 3;
@@ -24,10 +24,9 @@ internal sealed class ApplyChecks(StoreParts parts)
     private static bool IsRootOnly(int field) =>
         field is >= FirstAuthField and <= LastAuthField and not AuthenticateField;
 
-    // Exactly what etcd checks when it applies an entry, and nothing more: what one member refuses and another applies
-    // makes two stores of one. Compactions, new leases and alarms are checked where they are called, and then not
-    // again; what changes users needs root, but not root's latest word. The requests of members themselves bear no
-    // user, but for the end of a lease, which is root's.
+    // These checks must match etcd's exactly, or the members of a mixed cluster would diverge. Compactions, lease
+    // grants and alarms are authorized only before they are proposed. Auth changes require root, but not a current auth
+    // revision. A member's internal requests carry no user, except for lease expiry, which runs as root.
     private KvError CheckUser(in LoggedRequest request) => IsRootOnly(request.Field)
         ? parts.Auth.CheckRoot(parts.Auth.NameOf(request.UserName))
         : PermissionChecks.Check(parts, request);

@@ -7,7 +7,7 @@ namespace Kv.Store;
 /// <summary>Applies the requests that change users, roles and tokens.</summary>
 internal sealed class AuthApplier(AuthBook auth, ITokens tokens)
 {
-    /// <summary>False if the request is of another kind.</summary>
+    /// <summary>Returns false if the request is not an auth change.</summary>
     public bool TryApply(in EntryPlace place, InternalRaftRequest request, out KvError error, out IMessage? answer)
     {
         answer = null;
@@ -55,7 +55,7 @@ internal sealed class AuthApplier(AuthBook auth, ITokens tokens)
         return true;
     }
 
-    // What else a request without a password has in those fields is of no account: a client may have put it there.
+    // For a user without a password, ignore the password fields, which a client may have set anyway.
     private KvError AddUser(in EntryPlace place, AuthUserAddRequest request)
     {
         if (request.Options is { NoPassword: true })
@@ -78,11 +78,12 @@ internal sealed class AuthApplier(AuthBook auth, ITokens tokens)
         if (!auth.TryGetUser(request.Name, out _))
             return KvError.AuthFailed;
 
-        // A member whose tokens are signed logs none; what is left of one without its random letters can be guessed.
+        // A member that uses JWTs logs no simple token. A token without the random part would be guessable, so create
+        // none.
         if (request.SimpleToken.Length == 0)
             return KvError.None;
 
-        // Members of etcd since 3.5 name the entry before this one, and a token must be the same at all members.
+        // etcd 3.5 and later use the previous entry's index, and the token must be the same on all members.
         string token = string.Create(CultureInfo.InvariantCulture, $"{request.SimpleToken}.{index - 1}");
         tokens.Add(token, request.Name);
         answer = new AuthenticateResponse { Token = token };

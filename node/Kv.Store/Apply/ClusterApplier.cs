@@ -4,11 +4,10 @@ using Kv.Storage;
 
 namespace Kv.Store;
 
-/// <summary>Applies the requests that concern the cluster itself: alarms, versions, what members say of
-/// themselves.</summary>
+/// <summary>Applies cluster-level requests: alarms, versions and member attributes.</summary>
 internal sealed class ClusterApplier(MemberBook members, AlarmBook alarms)
 {
-    /// <summary>False if the request is of another kind.</summary>
+    /// <summary>Returns false if the request is of a type that this method does not handle.</summary>
     public bool TryApply(ulong index, InternalRaftRequest request, out KvError error)
     {
         error = KvError.None;
@@ -46,8 +45,8 @@ internal sealed class ClusterApplier(MemberBook members, AlarmBook alarms)
         return KvError.None;
     }
 
-    /// <summary>Applies a request of etcd 3.5 or older to its v2 store.</summary>
-    /// <exception cref="CorruptDataException">It is no request at all.</exception>
+    /// <summary>Applies a v2 request written by etcd 3.5 or older.</summary>
+    /// <exception cref="CorruptDataException">The entry is not a valid request.</exception>
     public KvError ApplyV2(ulong index, ReadOnlySpan<byte> entry)
     {
         if (!V2Change.TryRead(entry, out V2Change? change))

@@ -2,8 +2,8 @@ using Kv.Storage;
 
 namespace Kv.Store;
 
-/// <summary>What is said of an entry that no member can have logged. Its checksum was right, so it was wrong before it
-/// was written, on all members alike.</summary>
+/// <summary>Creates the error for an invalid log entry. Its checksum matched, so it was already invalid when it was
+/// written, and all members have the same entry.</summary>
 internal static class DamagedEntry
 {
     public static CorruptDataException Of(ulong index, string finding) => new(

@@ -1,4 +1,4 @@
 namespace Kv.Store;
 
-/// <summary>Names an entry among all entries of all clusters.</summary>
+/// <summary>Identifies a log entry uniquely across clusters.</summary>
 internal readonly record struct EntryPlace(ulong ClusterId, ulong Index);

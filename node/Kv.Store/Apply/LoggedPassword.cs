@@ -5,9 +5,9 @@ using System.Text;
 
 namespace Kv.Store;
 
-/// <summary>The password of a logged request. Since 3.5 the member that takes a request hashes it with bcrypt, and
-/// logs that in base64. Older members logged the password itself and each hashed it when it applied the entry; so the
-/// log of one that is taken over may hold some.</summary>
+/// <summary>Gets the password hash from a logged request. Since etcd 3.5, the receiving member hashes the password with
+/// bcrypt and logs the hash as base64. Older versions logged the plaintext and hashed it at apply time, so a WAL taken
+/// over from them may contain such entries.</summary>
 internal static class LoggedPassword
 {
     private const int Cost = 10; // etcd's default for --bcrypt-cost
@@ -15,7 +15,7 @@ internal static class LoggedPassword
     private const string Base64Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     private const string BcryptAlphabet = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 
-    /// <summary>What is to be stored for a user; false if what was logged is no hash.</summary>
+    /// <summary>Gets the hash to store for a user. Returns false if the logged hash is not valid base64.</summary>
     public static bool TryGetHash(
         string hashed, string password, in EntryPlace place, out byte[] hash)
     {
@@ -31,8 +31,8 @@ internal static class LoggedPassword
         return isHash;
     }
 
-    // A salt must be met nowhere else, but need not be secret. That of an entry is the same on all members, so that
-    // they store the same.
+    // A salt must be unique but need not be secret. Deriving it from the cluster ID and index makes all members store
+    // the same hash.
     private static string Salt(in EntryPlace place)
     {
         Span<byte> entry = stackalloc byte[2 * sizeof(ulong)];

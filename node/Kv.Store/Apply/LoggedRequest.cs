@@ -3,12 +3,12 @@ using System.Text;
 
 namespace Kv.Store;
 
-/// <summary>The frame around a request in a log entry (<c>etcdserverpb.InternalRaftRequest</c>), read and written
-/// without touching the request itself:
+/// <summary>Reads and writes the <c>etcdserverpb.InternalRaftRequest</c> envelope of a log entry without parsing the
+/// request inside:
 /// <code>
-/// | tag, length | request, as the client sent it | tag 100, length | header: 1 id, 2 user name, 3 auth revision |
+/// | tag, length | the client's request | tag 100, length | header: 1 id, 2 user name, 3 auth revision |
 /// </code>
-/// What a client sends is thus copied once, from the connection into the entry.</summary>
+/// A client's request is thus copied only once, from the connection into the entry.</summary>
 public readonly ref struct LoggedRequest
 {
     public const int PutField = 4;
@@ -35,19 +35,19 @@ public readonly ref struct LoggedRequest
 
     public ulong Id { get; }
 
-    /// <summary>In UTF-8; empty if the request was made without a user.</summary>
+    /// <summary>The user name in UTF-8; empty for an unauthenticated request.</summary>
     public ReadOnlySpan<byte> UserName { get; }
 
     public ulong AuthRevision { get; }
 
-    /// <summary>The number of the request's field in InternalRaftRequest; zero if the entry holds none, as the requests
-    /// of etcd 3.5 and older for its v2 store.</summary>
+    /// <summary>The request's field number in InternalRaftRequest. Zero if there is no v3 request, as in the v2 entries
+    /// of etcd 3.5 and older.</summary>
     public int Field { get; }
 
     /// <summary>The encoded request.</summary>
     public ReadOnlySpan<byte> Body { get; }
 
-    /// <summary>Frames a request. The only allocation is the entry itself.</summary>
+    /// <summary>Wraps a request in the envelope. The entry is the only allocation.</summary>
     public static byte[] Encode(
         int field, in ReadOnlySequence<byte> body, ulong id, string userName = "", ulong authRevision = 0)
     {
@@ -91,15 +91,16 @@ public readonly ref struct LoggedRequest
         return entry;
     }
 
-    /// <summary>Where the request lies in an entry that <see cref="Encode"/> made with a field below 16.</summary>
+    /// <summary>The position of the request in an entry created by <see cref="Encode"/>. The field number must be below
+    /// 16.</summary>
     public static Range BodyRangeOf(ReadOnlySpan<byte> entry)
     {
         int start = 1 + Varint.Read(entry[1..], out ulong length);
         return start..(start + (int)length);
     }
 
-    /// <summary>The number of the request's field, as <see cref="Field"/>, read off the first byte where that will do:
-    /// what the data path is made of begins with its request.</summary>
+    /// <summary>Returns <see cref="Field"/> from the first byte if possible. That works for key-value entries, which
+    /// begin with their request.</summary>
     public static int FieldOf(ReadOnlySpan<byte> entry)
     {
         const int FirstRequestField = 3;
@@ -114,8 +115,8 @@ public readonly ref struct LoggedRequest
         return TryParse(entry, out LoggedRequest request) ? request.Field : 0;
     }
 
-    /// <summary>False if the bytes are no such frame; then the entry is one of etcd's v2 requests, or
-    /// damaged.</summary>
+    /// <summary>Returns false if the entry is not an InternalRaftRequest. It is then either a v2 request or corrupt.
+    /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> entry, out LoggedRequest request)
     {
         var header = default(Header);

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>Whether the user of a logged request may do all that it asks for. A transaction is checked over both its
-/// branches, since which one runs depends on the data.</summary>
+/// <summary>Checks the permissions of a logged request's user. Both branches of a transaction are checked, because the
+/// data decides which one runs.</summary>
 public static class PermissionChecks
 {
     private const int LeaseRevokeField = 9;
@@ -34,13 +34,13 @@ public static class PermissionChecks
         return success != KvError.None ? success : Operations(parts, caller, txn.Failure);
     }
 
-    /// <summary>Writing to a key that hangs on a lease decides over the lease's other keys too.</summary>
+    /// <summary>Using a lease requires write permission on all keys attached to it.</summary>
     public static KvError Lease(StoreParts parts, Caller caller, long lease)
     {
         if (!parts.Leases.TryGetKeys(lease, out byte[][]? keys))
-            return KvError.None; // refused for that reason when it is applied
+            return KvError.None; // applying the request reports the missing lease
         if (parts.Auth.CheckRoot(caller.UserName) == KvError.None)
-            return KvError.None; // as in etcd, even if it comes from before a change of auth
+            return KvError.None; // even with a stale auth revision, as in etcd
         foreach (byte[] key in keys)
         {
             KvError error = parts.Auth.CheckRange(caller, isWrite: true, key, default);

@@ -3,23 +3,23 @@ using Google.Protobuf;
 
 namespace Kv.Store;
 
-/// <summary>What the apply lane answers to the request that waits for it: for the requests of the hot path the
-/// encoded response, for all others the message, whose header the edge fills in. Reused with the proposal it
-/// belongs to.</summary>
+/// <summary>The response that the apply thread produces for a waiting request. Hot-path requests get encoded bytes.
+/// Other requests get a message, whose header the gRPC service fills in. The object is reused with its proposal.
+/// </summary>
 public sealed class Reply
 {
-    // A response that grew larger than this is not kept for the next request.
+    // A buffer that has grown beyond this size is not reused.
     private const int KeptBytesMax = 64 * 1024;
 
     private ArrayBufferWriter<byte> _encoded = new();
 
-    /// <summary>The encoded response message, if it is one of the hot path.</summary>
+    /// <summary>The encoded response of a hot-path request.</summary>
     public ReadOnlySpan<byte> Encoded => _encoded.WrittenSpan;
 
-    /// <summary>The response of any other request; null if it has none.</summary>
+    /// <summary>The response of a request that is not on the hot path; null if it has none.</summary>
     public IMessage? Message { get; set; }
 
-    /// <summary>For the encoder.</summary>
+    /// <summary>The buffer into which the response is encoded.</summary>
     public IBufferWriter<byte> Writer => _encoded;
 
     public void Clear()

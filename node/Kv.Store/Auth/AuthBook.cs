@@ -6,14 +6,14 @@ using Google.Protobuf;
 
 namespace Kv.Store;
 
-/// <summary>Users, roles and what they may do, as the log says: every change is applied on the apply lane, kept in
-/// the buckets of etcd, and adds one to <see cref="Revision"/>. Reads come from any thread, so what they see is an
-/// immutable <see cref="AuthView"/> that each change replaces whole; changes are rare.</summary>
+/// <summary>Stores users, roles and permissions in etcd's auth buckets. Each change runs on the apply thread and
+/// increments <see cref="Revision"/>. Changes are rare, so each one publishes a new immutable <see cref="AuthView"/>
+/// that any thread can read.</summary>
 public sealed class AuthBook
 {
     public const string Root = "root";
 
-    // The longest key that the page file takes. (With a longer name etcd ends.)
+    // The maximum key size of the database file. etcd crashes on longer names.
     private const int NameBytesMax = 32768;
 
     private static readonly byte[] EnabledKey = "authEnabled"u8.ToArray();
@@ -28,33 +28,34 @@ public sealed class AuthBook
         _backend = backend;
         _view = Load(backend);
         if (!backend.TryGet(StoreBucket.Auth, RevisionKey, out _))
-            StoreRevision(); // etcd writes the first one too, and its hash covers it
+            StoreRevision(); // etcd also stores the initial revision, and Hash covers it
     }
 
     public bool IsEnabled => _view.IsEnabled;
 
-    /// <summary>1 for a new store, and one more with every change.</summary>
+    /// <summary>The auth revision. It starts at 1 and increases with every change.</summary>
     public ulong Revision => _view.Revision;
 
-    /// <summary>In order of name.</summary>
+    /// <summary>The user names, sorted.</summary>
     public IEnumerable<string> UserNames => _view.Users.Keys;
 
-    /// <summary>In order of name.</summary>
+    /// <summary>The role names, sorted.</summary>
     public IEnumerable<string> RoleNames => _view.Roles.Keys;
 
-    /// <summary>The name in a logged request as the string that is at hand for it, if it is that of a user.</summary>
+    /// <summary>Decodes a UTF-8 user name, using a cached string if the user is known.</summary>
     public string NameOf(ReadOnlySpan<byte> userName) => userName.IsEmpty ? "" : _view.NameOf(userName);
 
-    /// <summary>The user as stored; not to be changed.</summary>
+    /// <summary>Gets the stored user. The caller must not modify it.</summary>
     public bool TryGetUser(string name, [NotNullWhen(true)] out User? user) =>
         _view.Users.TryGetValue(name, out user);
 
-    /// <summary>The role as stored; not to be changed.</summary>
+    /// <summary>Gets the stored role. The caller must not modify it.</summary>
     public bool TryGetRole(string name, [NotNullWhen(true)] out Role? role) =>
         _view.Roles.TryGetValue(name, out role);
 
-    /// <summary>Whether the caller may read or write all of a range, given as requests write it, in the order of etcd's
-    /// checks: somebody, not from before a change of auth, with the permission. Says yes while auth is off.</summary>
+    /// <summary>Checks that the caller may read or write a whole key range. In etcd's order, the caller must be
+    /// authenticated, have a current auth revision and hold the permission. Always succeeds if auth is disabled.
+    /// </summary>
     public KvError CheckRange(Caller caller, bool isWrite, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
     {
         AuthView view = _view;
@@ -69,9 +70,8 @@ public sealed class AuthBook
             : KvError.PermissionDenied;
     }
 
-    /// <summary>Whether the user has the root role; says yes while auth is off. Which revision the caller knows is of
-    /// no account, as in etcd: what only root may do is not refused for what root itself changed just
-    /// before.</summary>
+    /// <summary>Checks that the user has the root role. Always succeeds if auth is disabled. As in etcd, the auth
+    /// revision is ignored, so that root's own changes do not invalidate its next request.</summary>
     public KvError CheckRoot(string userName)
     {
         AuthView view = _view;
@@ -107,8 +107,8 @@ public sealed class AuthBook
         Bump();
     }
 
-    /// <summary>Adds a user; <paramref name="passwordHash"/> is bcrypt's, made before the request was logged, so that
-    /// all members store the same.</summary>
+    /// <summary>Adds a user. <paramref name="passwordHash"/> is a bcrypt hash computed before the proposal, so all
+    /// members store the same value.</summary>
     public KvError AddUser(string name, ReadOnlySpan<byte> passwordHash, UserAddOptions? options)
     {
         if (name.Length == 0)
@@ -118,7 +118,7 @@ public sealed class AuthBook
         if (Encoding.UTF8.GetByteCount(name) > NameBytesMax)
             return KvError.RequestTooLarge;
 
-        // Options that were not given are stored as empty ones, as etcd does: Maintenance.Hash covers them.
+        // Missing options are stored as an empty message, as in etcd, because Maintenance.Hash covers them.
         var user = new User { Name = ByteString.CopyFromUtf8(name), Options = options ?? new UserAddOptions() };
         if (!user.Options.NoPassword)
             user.Password = ByteString.CopyFrom(passwordHash);
@@ -194,7 +194,7 @@ public sealed class AuthBook
         return KvError.None;
     }
 
-    /// <summary>Deletes the role and takes it from all users that have it.</summary>
+    /// <summary>Deletes the role and revokes it from all users.</summary>
     public KvError DeleteRole(string name)
     {
         if (IsEnabled && name == Root)
@@ -240,7 +240,7 @@ public sealed class AuthBook
         return KvError.None;
     }
 
-    /// <summary>Forgets all, and says what another store says. The apply lane's.</summary>
+    /// <summary>Replaces all auth data with that of another store. Call on the apply thread.</summary>
     internal void Restore(IBucketReader from) => _view = Load(from);
 
     private static bool IsSameRange(Permission left, Permission right) =>
@@ -294,7 +294,7 @@ public sealed class AuthBook
             throw from.Damage(bucket, key, $"\"{name.ToStringUtf8()}\" is stored under the wrong key");
     }
 
-    // Anything else could as well be a flipped bit of 1, and must not turn authentication off.
+    // Any other value could be a corrupted 1, so it must not disable authentication.
     private static bool ReadEnabled(IBucketReader from, byte[] value) => value switch
     {
         [0] => false,

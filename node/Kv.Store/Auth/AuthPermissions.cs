@@ -2,9 +2,8 @@ using Authpb;
 
 namespace Kv.Store;
 
-/// <summary>What one user may read and write: the union of the permissions of all the user's roles, as disjoint
-/// intervals in key order, so that a request's range is covered if it lies inside one of them. Built once per user
-/// and change of the auth store.</summary>
+/// <summary>The merged permissions of a user's roles, as sorted disjoint intervals. A range is allowed if one interval
+/// contains it. Built once per user and auth revision.</summary>
 internal sealed class AuthPermissions
 {
     private readonly List<KeyInterval> _read;
@@ -31,7 +30,8 @@ internal sealed class AuthPermissions
     {
         List<KeyInterval> intervals = isWrite ? _write : _read;
 
-        // Disjoint and in order, so only the last one that begins at the key or before it can hold the range.
+        // The intervals are sorted and disjoint, so only the last one that starts at or before the key can contain the
+        // range.
         int low = 0;
         int high = intervals.Count;
         while (low < high)

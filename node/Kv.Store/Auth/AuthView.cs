@@ -4,16 +4,15 @@ using Authpb;
 
 namespace Kv.Store;
 
-/// <summary>The auth store at one moment; never changed once it is seen, but for what it remembers of what users may
-/// do. That is worked out when a user first comes, and looked up from then on: a check costs one look into a table and
-/// a search among the user's intervals, and allocates nothing.</summary>
+/// <summary>An immutable version of the auth store. Each user's permissions are computed on first use and cached, so a
+/// check costs one dictionary lookup and one binary search, without allocating.</summary>
 internal sealed class AuthView(
     bool isEnabled,
     ulong revision,
     SortedDictionary<string, User> users,
     SortedDictionary<string, Role> roles)
 {
-    // Longer names than anybody has are looked up by strings made for it.
+    // Names up to this length are decoded on the stack. Longer ones allocate a string.
     private const int ShortNameBytes = 256;
 
     private readonly ConcurrentDictionary<string, UserAccess> _access = new(StringComparer.Ordinal);
@@ -26,7 +25,8 @@ internal sealed class AuthView(
 
     public SortedDictionary<string, Role> Roles { get; } = roles;
 
-    /// <summary>Nothing is remembered of users whom there are not: there is no end to their names.</summary>
+    /// <summary>Returns a user's permissions. Unknown users are not cached, because that would let the cache grow
+    /// without bound.</summary>
     public UserAccess AccessOf(string userName)
     {
         if (_access.TryGetValue(userName, out UserAccess? known))
@@ -36,7 +36,7 @@ internal sealed class AuthView(
             : UserAccess.None;
     }
 
-    /// <summary>The string for a name in UTF-8: the one at hand, if the user has come before.</summary>
+    /// <summary>Decodes a UTF-8 user name, reusing the cached string if there is one.</summary>
     public string NameOf(ReadOnlySpan<byte> userName)
     {
         if (userName.Length > ShortNameBytes)

@@ -2,7 +2,7 @@ using Google.Protobuf;
 
 namespace Kv.Store;
 
-/// <summary>The order of keys: byte by byte, unsigned.</summary>
+/// <summary>Orders keys by unsigned byte comparison.</summary>
 internal sealed class ByteStringOrder : IComparer<ByteString>
 {
     public static readonly ByteStringOrder Instance = new();

@@ -1,8 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>Who calls, as a token or a certificate says; nobody while auth is off. The revision is that of the auth
-/// store when the token or certificate was looked at, or that which a signed token bears: what was allowed before a
-/// later change of it may be forbidden now. It is 0 for nobody alone.</summary>
+/// <summary>The user identified by a token or certificate; anonymous if auth is disabled. It carries the auth revision
+/// at which the credentials were checked, or the one in the JWT, so that later permission changes can be detected. Only
+/// an anonymous caller has revision 0.</summary>
 public readonly record struct Caller
 {
     private readonly string? _userName;

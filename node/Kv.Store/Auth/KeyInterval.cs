@@ -1,11 +1,11 @@
 namespace Kv.Store;
 
-/// <summary>All keys from <paramref name="Start"/> on and before <paramref name="End"/>; null as end means no
-/// end.</summary>
+/// <summary>The keys from <paramref name="Start"/> (inclusive) to <paramref name="End"/> (exclusive). A null end is
+/// unbounded.</summary>
 internal readonly record struct KeyInterval(byte[] Start, byte[]? End)
 {
-    /// <summary>Takes a range as requests and permissions write it: no end for a single key, the end <c>\0</c> for
-    /// no end.</summary>
+    /// <summary>Converts an etcd key range, in which an empty end means a single key and <c>\0</c> means unbounded.
+    /// </summary>
     public static KeyInterval Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
     {
         if (rangeEnd.IsEmpty)
@@ -13,8 +13,8 @@ internal readonly record struct KeyInterval(byte[] Start, byte[]? End)
         return new KeyInterval(key.ToArray(), IsOpenEnd(rangeEnd) ? null : rangeEnd.ToArray());
     }
 
-    /// <summary>Whether a permission may have this range: a key, and an end that lies after it (or none, or
-    /// <c>\0</c>).</summary>
+    /// <summary>Whether a permission's range is valid. The key must not be empty, and the end must be empty, <c>\0</c>
+    /// or greater than the key.</summary>
     public static bool IsValid(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) =>
         !key.IsEmpty && (rangeEnd.IsEmpty || IsOpenEnd(rangeEnd) || key.SequenceCompareTo(rangeEnd) < 0);
 
@@ -36,7 +36,7 @@ internal readonly record struct KeyInterval(byte[] Start, byte[]? End)
         return merged;
     }
 
-    /// <summary>Whether the range of a request, normalised as <see cref="Of"/> does, lies inside.</summary>
+    /// <summary>Whether this interval contains a request's range, interpreted as in <see cref="Of"/>.</summary>
     public bool Contains(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
     {
         if (key.SequenceCompareTo(Start) < 0)

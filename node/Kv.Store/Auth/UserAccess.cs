@@ -2,11 +2,11 @@ using Authpb;
 
 namespace Kv.Store;
 
-/// <summary>What one user of an <see cref="AuthView"/> may do, worked out once: whether it is root, and else what it
-/// may read and write.</summary>
+/// <summary>The cached access rights of one user in an <see cref="AuthView"/>: either root, or readable and writable
+/// key ranges.</summary>
 internal sealed class UserAccess
 {
-    /// <summary>That of a user whom there is not.</summary>
+    /// <summary>No access; used for unknown users.</summary>
     public static readonly UserAccess None = new(isRoot: false, new AuthPermissions([]));
 
     private readonly AuthPermissions _permissions;

@@ -3,29 +3,30 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>The page file of a member and what has been applied but is not yet in it. The apply lane only appends to a
-/// batch in memory; every 100 ms or 10,000 operations the batch is sealed and written by the commit lane as one
-/// transaction, beside which the next one grows. The index of the last entry applied is part of the batch: after a
-/// crash the file holds what that many entries made, no more and no less.
-/// <para>Threads: writes, <see cref="SetConsistentIndex"/>, <see cref="Tick"/>, <see cref="ForceCommit"/> and
-/// <see cref="TryGet"/> belong to the apply lane. Views for reading can be taken on any thread.</para>
-/// <para>When the commit lane falls behind, the batch in memory grows to
-/// <see cref="BackendOptions.PendingBytesMax"/>, then the apply lane waits for it.</para>
-/// <para>A snapshot from the leader puts another page file in the place of this one (<see cref="Adopt"/>). Whoever has
-/// a view goes on reading the old file, which stays until the last of them is done.</para></summary>
+/// <summary>A member's database file, plus the applied changes that are not committed to it yet. The apply thread
+/// appends to an in-memory batch. Every 100 ms or 10,000 operations the batch is sealed, and the commit thread writes
+/// it as one transaction while the next batch fills. Each batch includes its applied index, so after a crash the file
+/// reflects exactly the entries up to that index.
+/// <para>Writes, <see cref="SetConsistentIndex"/>, <see cref="Tick"/>, <see cref="ForceCommit"/> and
+/// <see cref="TryGet"/> must run on the apply thread. Any thread may take a read view.</para>
+/// <para>If commits fall behind, the apply thread blocks when its batch reaches
+/// <see cref="BackendOptions.PendingBytesMax"/>.</para>
+/// <para>A snapshot from the leader replaces the file (<see cref="Adopt"/>). The old file stays open until its last
+/// view is released.</para></summary>
 public sealed class Backend : IBucketReader, IDisposable
 {
-    // One being written and one waiting for it: what comes then is better kept together.
+    // One sealed batch is being written and one is queued. Further changes are more efficiently collected in the active
+    // batch.
     private const int SealedMax = 2;
 
-    // So many may wait if somebody wants each of them committed. Rows are found by the number of their batch, for which
-    // a ValueSlice has eight bits; and whoever looks for one goes through all of them.
+    // The limit on sealed batches when commits are forced. A ValueSlice has only eight bits for the batch number, and
+    // each lookup searches all batches.
     private const int WantedMax = 64;
 
     private readonly BackendOptions _options;
     private readonly Action _commit;
     private readonly List<PrunedRows> _pruned = []; // guarded by _gate
-    private readonly object _gate = new(); // of changes of _view; a monitor, as the apply lane may have to wait on it
+    private readonly object _gate = new(); // guards changes of _view; a monitor, because the apply thread waits on it
     private PendingBatch _active;
     private StoreView _view;
     private TimeSpan _lastSeal;
@@ -40,27 +41,26 @@ public sealed class Backend : IBucketReader, IDisposable
         _view = opened.View;
     }
 
-    /// <summary>Of the page file.</summary>
+    /// <summary>The path of the database file.</summary>
     public string Path => File.Pages.Path;
 
-    /// <summary>The size of the page file as etcd reports it. Any thread.</summary>
+    /// <summary>The size of the database as etcd reports it. Thread-safe.</summary>
     public long FileBytes => File.Pages.FileBytes;
 
-    /// <summary>The same without its free pages. Any thread.</summary>
+    /// <summary>The size of the database without its free pages. Thread-safe.</summary>
     public long InUseBytes => File.Pages.InUseBytes;
 
-    /// <summary>Read transactions that are open. Any thread.</summary>
+    /// <summary>The number of open read transactions. Thread-safe.</summary>
     public int OpenReadCount => File.Pages.OpenReadCount;
 
-    /// <summary>The last entry that is applied; all of it, and nothing of the next, is in memory or in the
-    /// file.</summary>
+    /// <summary>The index of the last fully applied entry, whether or not it has been committed to the file.</summary>
     public ulong ConsistentIndex => _active.ConsistentIndex;
 
-    /// <summary>The term of that entry.</summary>
+    /// <summary>The term of the last applied entry.</summary>
     public ulong Term => _active.Term;
 
-    /// <summary>Opens the page file, or makes it, with all its buckets.</summary>
-    /// <exception cref="CorruptDataException">It is damaged.</exception>
+    /// <summary>Opens or creates the database file and its buckets.</summary>
+    /// <exception cref="CorruptDataException">The file is corrupt.</exception>
     public static Backend Open(IDisk disk, string path, BackendOptions options) =>
         new(OpenedStore.Open(disk, path, options.Pages), options);
 
@@ -76,7 +76,7 @@ public sealed class Backend : IBucketReader, IDisposable
         _active.AddOperation(bucket, isDelete: true, key, []);
     }
 
-    /// <summary>Looks up a key of another bucket than that of keys, as it was last put.</summary>
+    /// <summary>Gets the latest value of a key, including uncommitted changes. Not for the "key" bucket.</summary>
     public bool TryGet(StoreBucket bucket, ReadOnlySpan<byte> key, out byte[] value)
     {
         StoreView view = Hold();
@@ -101,8 +101,8 @@ public sealed class Backend : IBucketReader, IDisposable
         }
     }
 
-    /// <summary>Visits all pairs of a bucket, as they were last put, in the order of keys. Collects what is not yet in
-    /// the file; meant for opening, and for buckets of few pairs.</summary>
+    /// <summary>Visits a bucket in key order, including uncommitted changes. It copies those changes, so use it only at
+    /// startup or for small buckets.</summary>
     public void ForEach(StoreBucket bucket, StoreVisitor visitor)
     {
         StoreView view = Hold();
@@ -116,8 +116,8 @@ public sealed class Backend : IBucketReader, IDisposable
         }
     }
 
-    /// <summary>Ends an entry: all that was written since the last call is its effect, and will be committed with this
-    /// index, whatever happens. Commits begin between entries only.</summary>
+    /// <summary>Marks the end of an entry. All writes since the previous call are committed atomically with this index,
+    /// because batches are sealed only between entries.</summary>
     public void SetConsistentIndex(ulong index, ulong term)
     {
         Invariant.Require(index >= _active.ConsistentIndex);
@@ -134,8 +134,8 @@ public sealed class Backend : IBucketReader, IDisposable
             WaitForRoom();
     }
 
-    /// <summary>Seals the batch if it has waited long enough. To be called between entries, a few times in each
-    /// interval; <paramref name="now"/> counts from any moment.</summary>
+    /// <summary>Seals the batch if the batch interval has passed. Call between entries, several times per interval.
+    /// <paramref name="now"/> is measured from an arbitrary origin.</summary>
     public void Tick(TimeSpan now)
     {
         bool isDue = _isCommitWanted || now - _lastSeal >= _options.BatchInterval;
@@ -146,16 +146,16 @@ public sealed class Backend : IBucketReader, IDisposable
         Seal();
     }
 
-    /// <summary>Commits what is applied, with the entry under way, as soon as that has ended, and calls
-    /// <paramref name="committed"/> on the commit lane.</summary>
+    /// <summary>Requests a commit as soon as the current entry ends. <paramref name="committed"/> then runs on the
+    /// commit thread.</summary>
     public void CommitAfterEntry(Action committed)
     {
         _active.Committed.Add(committed);
         _isCommitWanted = true;
     }
 
-    /// <summary>Commits all that is applied up to now; <paramref name="committed"/> is called on the commit lane once
-    /// that is durable. To be called between entries.</summary>
+    /// <summary>Commits everything applied so far, then calls <paramref name="committed"/> on the commit thread. Call
+    /// between entries.</summary>
     public void ForceCommit(Action? committed = null)
     {
         if (committed is not null)
@@ -163,17 +163,16 @@ public sealed class Backend : IBucketReader, IDisposable
         SealWanted();
     }
 
-    /// <summary>A read transaction of what is committed, for a snapshot of the file. Any thread.</summary>
+    /// <summary>Starts a read transaction on the committed data, for taking a snapshot. Thread-safe.</summary>
     public ReadTransaction BeginRead()
     {
         lock (_gate)
             return _view.Pages.File.Pages.BeginRead();
     }
 
-    /// <summary>The file as what is committed left it, to be sent to another member; to be disposed. Any
-    /// thread.</summary>
-    /// <exception cref="CorruptDataException">A row that says of which moment it is, or of which members, is
-    /// damaged.</exception>
+    /// <summary>Opens the committed data as a snapshot for another member. The caller must dispose it. Thread-safe.
+    /// </summary>
+    /// <exception cref="CorruptDataException">The stored index, term or membership is corrupt.</exception>
     public StoreSnapshot BeginSnapshot()
     {
         ReadTransaction read = BeginRead();
@@ -188,20 +187,19 @@ public sealed class Backend : IBucketReader, IDisposable
         }
     }
 
-    /// <summary>Does one step of making the page file shorter on the commit lane, where <paramref name="done"/> is
-    /// called.</summary>
+    /// <summary>Runs one defragmentation step and then <paramref name="done"/>, both on the commit thread.</summary>
     public void ShrinkFile(int pagesMax, Action<CompactionStep> done) => _options.CommitLane.Post(() =>
     {
         StoreFile file = File;
         CompactionStep step = file.Pages.CompactSome(pagesMax);
-        Replace(file, committed: 0); // or our own view would keep the pages that were given up
+        Replace(file, committed: 0); // otherwise the current view would pin the freed pages
         done(step);
     });
 
-    /// <summary>Looks at every page of the file on the commit lane, where <paramref name="done"/> is called.</summary>
+    /// <summary>Verifies every page and then calls <paramref name="done"/>, both on the commit thread.</summary>
     public void VerifyFile(Action<VerifyReport> done) => _options.CommitLane.Post(() => done(File.Pages.Verify()));
 
-    /// <summary>Ends without committing what is pending. Nobody may read any more.</summary>
+    /// <summary>Closes the file without committing pending changes. All reads must have finished.</summary>
     public void Dispose()
     {
         if (_isDisposed)
@@ -213,15 +211,15 @@ public sealed class Backend : IBucketReader, IDisposable
         pages.Dispose();
     }
 
-    /// <summary>The page file in use. Any thread.</summary>
+    /// <summary>The current database file. Thread-safe.</summary>
     internal StoreFile File => Volatile.Read(ref _view).Pages.File;
 
-    /// <summary>Opens another page file, beside the one in use.</summary>
+    /// <summary>Opens a second database file without affecting the current one.</summary>
     internal OpenedStore OpenOther(IDisk disk, string path) => OpenedStore.Open(disk, path, _options.Pages);
 
-    /// <summary>Puts another store in the place of this one; what was applied here and is not yet in the page file is
-    /// given up with it. Returns the view of the old one, which is to go to <see cref="GiveUp"/>. To be called between
-    /// entries, and when nobody can look into the index: that is of the old store.</summary>
+    /// <summary>Switches to another store and discards uncommitted changes. Returns the old view, which must be passed
+    /// to <see cref="GiveUp"/>. Call between entries and under the index lock, because the key index still describes
+    /// the old store.</summary>
     internal StoreView Adopt(OpenedStore next)
     {
         StoreView old;
@@ -237,8 +235,8 @@ public sealed class Backend : IBucketReader, IDisposable
         return old;
     }
 
-    /// <summary>Ends the file of a store that another has replaced, after what the commit lane may be doing with it.
-    /// Those who wait for something of it to be committed are told: the other has all of it.</summary>
+    /// <summary>Closes a replaced file once the commit thread is done with it. Pending commit callbacks still run,
+    /// because the new store contains their data.</summary>
     internal void GiveUp(StoreView old) => _options.CommitLane.Post(() =>
     {
         foreach (PendingBatch batch in old.Batches)
@@ -248,8 +246,8 @@ public sealed class Backend : IBucketReader, IDisposable
         pages.Retire();
     });
 
-    /// <summary>The newest view, to be released. It has every row up to any revision that the caller knows to be
-    /// applied.</summary>
+    /// <summary>Acquires the newest view, which the caller must release. It contains every revision that the caller has
+    /// seen applied.</summary>
     internal StoreView Hold()
     {
         while (true)
@@ -262,14 +260,14 @@ public sealed class Backend : IBucketReader, IDisposable
 
     internal static void Release(StoreView view) => view.Pages.LetGo();
 
-    /// <summary>Room for the value of the next row; the apply lane's.</summary>
+    /// <summary>The memory for the values of new rows. Use only on the apply thread.</summary>
     internal PendingArena Arena => _active.Arena;
 
     internal void AddRow(Revision revision, bool isDelete, PendingBytes value) =>
         _active.AddRow(revision, isDelete, value);
 
-    /// <summary>Deletes dead rows with the next commit; the last of a compaction, for which somebody may wait, at once.
-    /// Any thread.</summary>
+    /// <summary>Queues compacted rows for deletion in the next commit. A compaction's last rows are committed
+    /// immediately, because a client may be waiting. Thread-safe.</summary>
     internal void Prune(PrunedRows rows)
     {
         lock (_gate)
@@ -290,7 +288,7 @@ public sealed class Backend : IBucketReader, IDisposable
         return opened;
     }
 
-    // What only moves the index is not worth a commit: after a crash those entries are applied again, to no effect.
+    // A new index alone does not need a commit. After a crash, those entries are replayed and again change nothing.
     private bool HasWork()
     {
         if (_active.OperationCount > 0 || _isCommitWanted)
@@ -299,8 +297,8 @@ public sealed class Backend : IBucketReader, IDisposable
             return _pruned.Count > 0;
     }
 
-    // However many want a commit while one takes long: beyond the bound they share the next, to which the end of an
-    // entry or a tick sees.
+    // If too many batches are already sealed, further forced commits share the active batch. A later entry or tick
+    // seals it.
     private void SealWanted()
     {
         _isCommitWanted = _view.Batches.Length > WantedMax;
@@ -336,14 +334,14 @@ public sealed class Backend : IBucketReader, IDisposable
         Seal();
     }
 
-    /// <summary>Writes all that is sealed as one transaction. The commit lane's.</summary>
+    /// <summary>Writes all sealed batches as one transaction. Runs on the commit thread.</summary>
     private void CommitSealed()
     {
         StoreView view;
         PrunedRows[] pruned;
         lock (_gate)
         {
-            // Both of the same file, whichever that is.
+            // Take the view and the pruned rows together, so that they belong to the same file.
             view = Hold();
             pruned = [.. _pruned];
             _pruned.Clear();
@@ -363,7 +361,7 @@ public sealed class Backend : IBucketReader, IDisposable
     {
         ReadOnlySpan<PendingBatch> batches = view.Batches[..^1];
         if (batches.Length == 0 && pruned.Length == 0)
-            return; // an earlier turn took it along
+            return; // an earlier commit already wrote everything
 
         StoreFile file = view.Pages.File;
         if (HasChanges(file, batches, pruned))
@@ -394,7 +392,8 @@ public sealed class Backend : IBucketReader, IDisposable
         return false;
     }
 
-    // Shows the newest commit, without the batches that are in it; unless the file is in use no more.
+    // Publishes a view of the latest commit without the batches that it contains. Does nothing if the file has been
+    // replaced.
     private void Replace(StoreFile file, int committed)
     {
         var pages = new PinnedPages(file);

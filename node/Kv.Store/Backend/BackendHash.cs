@@ -3,8 +3,8 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>The checksum over all buckets, with the name of each: what <c>Maintenance.Hash</c> answers. Keys that
-/// differ from member to member by their nature are left out.</summary>
+/// <summary>Computes the result of <c>Maintenance.Hash</c>: a checksum over the names and contents of all buckets. Keys
+/// that normally differ between members are skipped.</summary>
 public static class BackendHash
 {
     public static uint Compute(ReadTransaction read)

@@ -3,11 +3,11 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>Writes sealed batches into a transaction of the page file: their rows and operations, the index of the last
-/// entry they hold, and away with what a compaction left to delete.</summary>
+/// <summary>Writes sealed batches and their applied index into a write transaction, and deletes compacted rows.
+/// </summary>
 internal static class BatchWriter
 {
-    // As revisions only ever grow, pages that are left behind stay as full as they are made.
+    // Revisions are append-only, so pages need little room for later inserts.
     private const double KeyFillPercent = 0.9;
 
     public static void Write(

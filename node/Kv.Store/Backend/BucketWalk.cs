@@ -2,7 +2,7 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>Walks a bucket of the page file together with what is pending for it.</summary>
+/// <summary>Iterates over a bucket, merging in its uncommitted changes.</summary>
 internal static class BucketWalk
 {
     public static void Run(Bucket bucket, StoreView view, StoreBucket name, StoreVisitor visitor)
@@ -41,7 +41,7 @@ internal static class BucketWalk
             visitor(pending.Key, pending.Value);
     }
 
-    // Null for what is to be deleted.
+    // A null value marks a deletion.
     private static SortedDictionary<byte[], byte[]?> Pending(StoreView view, StoreBucket name)
     {
         var order = Comparer<byte[]>.Create(static (left, right) => left.AsSpan().SequenceCompareTo(right));

@@ -4,12 +4,10 @@ using Kv.Storage;
 
 namespace Kv.Store;
 
-/// <summary>What is said of a row of the page file that no member can have written. The file has no checksums, so a
-/// flipped bit may first show where a row is decoded; whoever decodes one says so by this, with file, bucket, key and
-/// what to do.</summary>
+/// <summary>Creates the error for a corrupt row, with the file, bucket, key and remedy. Data pages have no checksums,
+/// so a flipped bit may be detected only when a row is decoded.</summary>
 public static class DamagedRow
 {
-    /// <summary>What to throw about a row of a file.</summary>
     public static CorruptDataException Of(
         string path, StoreBucket bucket, ReadOnlySpan<byte> key, string finding) => new(
             $"{path}, bucket {Encoding.ASCII.GetString(StoreBuckets.Name(bucket))}, key {Text(key)}",
@@ -19,7 +17,7 @@ public static class DamagedRow
         this IBucketReader from, StoreBucket bucket, ReadOnlySpan<byte> key, string finding) =>
         Of(from.Path, bucket, key, finding);
 
-    /// <summary>Decodes a message that a row holds.</summary>
+    /// <summary>Parses a row's protobuf message, and reports a parse error as corruption.</summary>
     internal static T Parse<T>(
         MessageParser<T> parser,
         ReadOnlySpan<byte> message,
@@ -38,7 +36,7 @@ public static class DamagedRow
         }
     }
 
-    // Names as they are, encoded numbers in hexadecimal.
+    // Shows printable keys as text and other keys in hexadecimal.
     private static string Text(ReadOnlySpan<byte> key) =>
         !key.IsEmpty && key.IndexOfAnyExceptInRange((byte)'!', (byte)'~') < 0
             ? Encoding.ASCII.GetString(key)

@@ -1,10 +1,9 @@
 namespace Kv.Store;
 
-/// <summary>The pairs of the buckets at one moment, wherever they stand: in the store that is in use, in one that is
-/// to take its place, or in a snapshot for another member.</summary>
+/// <summary>Read access to the buckets of the live store, a received store or an outgoing snapshot.</summary>
 internal interface IBucketReader
 {
-    /// <summary>Of the page file.</summary>
+    /// <summary>The path of the database file.</summary>
     string Path { get; }
 
     bool TryGet(StoreBucket bucket, ReadOnlySpan<byte> key, out byte[] value);

@@ -3,8 +3,8 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>A page file that has been opened, with all its buckets, and that nobody reads or writes yet: the one a
-/// member starts with, or one that came from the leader and is being read before it takes the other's place.</summary>
+/// <summary>An opened database file that is not in use yet. It is either the member's own file at startup, or a
+/// snapshot from the leader that is being loaded.</summary>
 internal sealed class OpenedStore : IBucketReader
 {
     private readonly PagesReader _reader;
@@ -17,17 +17,18 @@ internal sealed class OpenedStore : IBucketReader
         View = new StoreView(Pages, [Active]);
     }
 
-    /// <summary>What is to be applied next goes here.</summary>
+    /// <summary>The batch for the next applied changes.</summary>
     public PendingBatch Active { get; }
 
-    /// <summary>Held once, for whoever takes this over.</summary>
+    /// <summary>The initial view. It holds one reference, which passes to the backend that adopts this store.
+    /// </summary>
     public StoreView View { get; }
 
     public string Path => Pages.Read.Path;
 
     private PinnedPages Pages { get; }
 
-    /// <summary>Opens the page file, or makes it.</summary>
+    /// <summary>Opens or creates the database file.</summary>
     public static OpenedStore Open(IDisk disk, string path, PageFileOptions options)
     {
         var pages = PageFile.Open(disk, path, options);
@@ -49,7 +50,7 @@ internal sealed class OpenedStore : IBucketReader
 
     public void ForEach(StoreBucket bucket, StoreVisitor visitor) => _reader.ForEach(bucket, visitor);
 
-    // The last entry that is in the file.
+    // Returns the index and term of the last entry applied to the file.
     private static (ulong Index, ulong Term) ReadPlace(PageFile pages)
     {
         using ReadTransaction read = pages.BeginRead();

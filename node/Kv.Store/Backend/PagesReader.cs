@@ -3,8 +3,8 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>Reads what one commit of a page file holds, without what was applied later. A bucket that is not there,
-/// as in files of older versions, is an empty one.</summary>
+/// <summary>Reads the buckets of one commit, without later uncommitted changes. A missing bucket, as in files from
+/// older versions, reads as empty.</summary>
 internal sealed class PagesReader(ReadTransaction read) : IBucketReader
 {
     public string Path => read.Path;
@@ -31,9 +31,9 @@ internal sealed class PagesReader(ReadTransaction read) : IBucketReader
             visitor(cursor.Key, cursor.Value);
     }
 
-    /// <summary>A number of the bucket "meta"; 0 if it is not there, as in a new file, or the term in one of etcd
-    /// 3.4.</summary>
-    /// <exception cref="Kv.Storage.CorruptDataException">It is no number.</exception>
+    /// <summary>Reads a number from the "meta" bucket. Returns 0 if it is missing, as in a new file or for the term in
+    /// an etcd 3.4 file.</summary>
+    /// <exception cref="Kv.Storage.CorruptDataException">The value is not an 8-byte number.</exception>
     public ulong ReadNumber(ReadOnlySpan<byte> key)
     {
         if (!TryGet(StoreBucket.Meta, key, out byte[] value))

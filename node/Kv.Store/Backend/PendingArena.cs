@@ -1,14 +1,14 @@
 namespace Kv.Store;
 
-/// <summary>The bytes of one batch, appended by one thread and read by any that was told where to look. Chunks belong
-/// to the garbage collector, as events of the batch may outlive it; they are small enough to die young, and the first
-/// ones smaller still, for stores that see a write now and then.</summary>
+/// <summary>The memory of one batch. One thread appends, and any thread may read published bytes. Chunks are managed
+/// arrays, because watch events may outlive the batch. They are small enough to stay off the large object heap, and the
+/// first ones are smaller still, for stores with few writes.</summary>
 internal sealed class PendingArena
 {
     private const int FirstChunkBytes = 4 << 10;
     private const int LastChunkBytes = 64 << 10;
 
-    // Larger values get a chunk of their own, so that what is left of the current one is not lost.
+    // Larger values get their own chunk, so that the rest of the current chunk is not wasted.
     private const int OwnChunkBytes = 8 << 10;
 
     private byte[][] _chunks = [];

@@ -1,8 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>What has been applied and is not yet in the page file, in order. The apply lane appends; any thread that
-/// holds it may look for rows. Rows come in the order of their revisions, so finding one is a binary search, and what
-/// is counted is never touched again: a reader that sees a count sees all that it counts.</summary>
+/// <summary>Applied changes that are not yet committed to the database file. The apply thread appends, and any thread
+/// may look up rows. Rows are in revision order, so lookups use binary search. A row is immutable once the count
+/// includes it, so readers need no lock.</summary>
 internal sealed class PendingBatch
 {
     private const int BlockBits = 8;
@@ -13,15 +13,15 @@ internal sealed class PendingBatch
     private PendingRow[][] _blocks = [];
     private int _rowCount;
 
-    /// <summary>The last entry that this batch has all of; 0 before the first.</summary>
+    /// <summary>The index of the last entry that is complete in this batch; 0 if no entry has been applied.</summary>
     public ulong ConsistentIndex { get; set; }
 
     public ulong Term { get; set; }
 
-    /// <summary>To be called once this batch is in the page file.</summary>
+    /// <summary>Callbacks to run when this batch has been committed.</summary>
     public List<Action> Committed { get; } = [];
 
-    /// <summary>Tells those who wait, once. The commit lane's.</summary>
+    /// <summary>Runs and clears the commit callbacks. Call on the commit thread.</summary>
     public void TellCommitted()
     {
         foreach (Action committed in Committed)
@@ -54,10 +54,10 @@ internal sealed class PendingBatch
     public void AddOperation(StoreBucket bucket, bool isDelete, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         _operations.Add(new PendingOperation(bucket, isDelete, _arena.Add(key), _arena.Add(value)));
 
-    /// <summary>A row below a <see cref="RowCount"/> that the caller has read.</summary>
+    /// <summary>Returns a row. The index must be below a <see cref="RowCount"/> that the caller has read.</summary>
     public ref readonly PendingRow Row(int index) => ref _blocks[index >> BlockBits][index & BlockMask];
 
-    /// <summary>The first row that is not before <paramref name="revision"/>.</summary>
+    /// <summary>Returns the index of the first row at or after <paramref name="revision"/>.</summary>
     public int Seek(Revision revision)
     {
         int low = 0;
@@ -87,7 +87,7 @@ internal sealed class PendingBatch
         return false;
     }
 
-    /// <summary>The last that was done to a key of another bucket, if anything was.</summary>
+    /// <summary>Finds the batch's latest operation on a key. Not for the "key" bucket.</summary>
     public bool TryFind(StoreBucket bucket, ReadOnlySpan<byte> key, out PendingOperation last)
     {
         for (int index = _operations.Count - 1; index >= 0; index--)

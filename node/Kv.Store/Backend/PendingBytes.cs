@@ -1,4 +1,4 @@
 namespace Kv.Store;
 
-/// <summary>Where in a <see cref="PendingArena"/> some bytes lie.</summary>
+/// <summary>The location of a byte range in a <see cref="PendingArena"/>.</summary>
 internal readonly record struct PendingBytes(int Chunk, int Offset, int Length);

@@ -1,5 +1,5 @@
 namespace Kv.Store;
 
-/// <summary>A change of another bucket than that of keys, not yet in the page file.</summary>
+/// <summary>An uncommitted put or delete in any bucket except "key".</summary>
 internal readonly record struct PendingOperation(
     StoreBucket Bucket, bool IsDelete, PendingBytes Key, PendingBytes Value);

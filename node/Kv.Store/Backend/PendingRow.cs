@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>A row of the bucket of keys that is not yet in the page file, in 24 bytes; the sign of the sub revision
-/// tells a deletion.</summary>
+/// <summary>An uncommitted row of the "key" bucket, packed into 24 bytes. A negative sub revision marks a tombstone.
+/// </summary>
 internal readonly struct PendingRow(Revision revision, bool isDelete, PendingBytes value)
 {
     private readonly long _main = revision.Main;

@@ -2,8 +2,8 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>One read transaction of the page file, shared by all that read while it is the newest: beginning one is
-/// paid for once per commit, not once per request. Ends when the last one lets go.</summary>
+/// <summary>A reference-counted read transaction that all readers of the latest commit share. This costs one
+/// transaction per commit instead of one per request.</summary>
 internal sealed class PinnedPages
 {
     private readonly ReadTransaction _read;
@@ -24,7 +24,8 @@ internal sealed class PinnedPages
 
     public Bucket Keys { get; }
 
-    /// <summary>False if it has ended; then there is a newer one.</summary>
+    /// <summary>Adds a reference. Returns false if the transaction has ended, in which case a newer one exists.
+    /// </summary>
     public bool TryHold()
     {
         int holders = Volatile.Read(ref _holders);

@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-/// <summary>The top-level buckets of the page file, by etcd's names.</summary>
+/// <summary>The top-level buckets of the database file, named as in etcd.</summary>
 public enum StoreBucket
 {
     Key,

@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-/// <summary>The names of the buckets in the page file.</summary>
+/// <summary>The names of the buckets in the database file.</summary>
 internal static class StoreBuckets
 {
     public static readonly StoreBucket[] All = Enum.GetValues<StoreBucket>();

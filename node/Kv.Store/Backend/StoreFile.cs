@@ -2,12 +2,12 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>The page file that a view looks at. When a snapshot from the leader takes its place the backend has
-/// another one, and whoever holds this one can tell.</summary>
+/// <summary>Identifies the database file behind a view. Installing a snapshot creates a new instance, so a reference
+/// comparison detects that the file was replaced.</summary>
 internal sealed class StoreFile(PageFile pages)
 {
     public PageFile Pages => pages;
 
-    /// <summary>The last entry whose effects are committed. The commit lane's.</summary>
+    /// <summary>The index of the last entry committed to the file. Used only on the commit thread.</summary>
     public ulong CommittedIndex { get; set; }
 }

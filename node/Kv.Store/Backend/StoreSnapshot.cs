@@ -3,9 +3,9 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>The page file as one commit left it, to be sent to another member, and what that file says of itself. All
-/// of it is read from the one transaction, so what is said and what is sent are of the same moment, whatever is
-/// applied meanwhile. The file does not shrink below it until it is disposed. For one thread at a time.</summary>
+/// <summary>One commit of the database file with its index, term and members, for sending to another member. Data and
+/// metadata come from the same read transaction, so they always match. The file cannot shrink below the snapshot's size
+/// until it is disposed. Not thread-safe.</summary>
 public sealed class StoreSnapshot : IDisposable
 {
     private readonly ReadTransaction _read;
@@ -21,23 +21,23 @@ public sealed class StoreSnapshot : IDisposable
         Term = _reader.ReadNumber(MetaKeys.Term);
     }
 
-    /// <summary>The last entry that it contains.</summary>
+    /// <summary>The index of the last entry in the snapshot.</summary>
     public ulong Index { get; }
 
-    /// <summary>The term of that entry.</summary>
+    /// <summary>The term of the last entry in the snapshot.</summary>
     public ulong Term { get; }
 
-    /// <summary>Of the page file.</summary>
+    /// <summary>The path of the database file.</summary>
     public string Path => _read.Path;
 
-    /// <summary>How many bytes are to be sent.</summary>
+    /// <summary>The size of the snapshot.</summary>
     public long Bytes => _read.Bytes;
 
     public MemberList Members => _members;
 
-    /// <summary>The index of the last entry that the page file at <paramref name="path"/> contains; 0 if
-    /// none.</summary>
-    /// <exception cref="CorruptDataException">It is no page file, or a damaged one.</exception>
+    /// <summary>Returns the applied index of the database file at <paramref name="path"/>, or 0 if it has none.
+    /// </summary>
+    /// <exception cref="CorruptDataException">The file is not a valid database.</exception>
     public static ulong ReadIndex(IDisk disk, string path)
     {
         using var pages = PageFile.Open(disk, path, new PageFileOptions { ReadOnly = true });
@@ -45,8 +45,8 @@ public sealed class StoreSnapshot : IDisposable
         return new PagesReader(read).ReadNumber(MetaKeys.ConsistentIndex);
     }
 
-    /// <summary>Looks at the page file at <paramref name="path"/>, which nobody works with.</summary>
-    /// <exception cref="CorruptDataException">It is no page file, or a damaged one.</exception>
+    /// <summary>Inspects the database file at <paramref name="path"/>, which must not be in use.</summary>
+    /// <exception cref="CorruptDataException">The file is not a valid database.</exception>
     public static T Read<T>(IDisk disk, string path, Func<StoreSnapshot, T> look)
     {
         using var pages = PageFile.Open(disk, path, new PageFileOptions { ReadOnly = true });
@@ -57,11 +57,11 @@ public sealed class StoreSnapshot : IDisposable
     public bool TryGet(StoreBucket bucket, ReadOnlySpan<byte> key, out byte[] value) =>
         _reader.TryGet(bucket, key, out value);
 
-    /// <summary>The membership as etcd puts it into the message.</summary>
+    /// <summary>Encodes the membership as the v2 store that etcd sends in a snapshot message.</summary>
     public byte[] ToV2StoreJson() => _members.ToV2StoreJson();
 
-    /// <summary>Fills <paramref name="destination"/> with the bytes from <paramref name="offset"/> on; the count is
-    /// short only at the end.</summary>
+    /// <summary>Reads the snapshot from <paramref name="offset"/> into <paramref name="destination"/>. Returns a short
+    /// count only at the end.</summary>
     public int Read(long offset, Span<byte> destination) => _read.ReadSnapshot(offset, destination);
 
     public void Dispose() => _read.Dispose();

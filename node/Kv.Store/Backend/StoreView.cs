@@ -3,9 +3,9 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>What can be read at one moment: a read transaction of the page file, and the batches that it does not show,
-/// oldest first. Together they hold every row that has been applied and not been compacted; the last batch goes on
-/// growing while the view is held. Replaced when a batch is sealed and when one has been committed.</summary>
+/// <summary>A read transaction plus the uncommitted batches that follow it, oldest first. Together they contain every
+/// applied row that is not compacted. The last batch keeps growing while the view is held. The backend publishes a new
+/// view whenever it seals or commits a batch.</summary>
 internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
 {
     public PinnedPages Pages => pages;
@@ -14,14 +14,14 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
 
     public PendingBatch Active => batches[^1];
 
-    /// <summary>Finds the KeyValue that a put made, which the index says is there.</summary>
+    /// <summary>Finds the KeyValue written at a revision. The revision must come from the key index.</summary>
     public ValueSlice Find(Revision revision)
     {
         var finger = default(BucketFinger);
         return Find(revision, ref finger);
     }
 
-    /// <summary>The same for many rows; those that were written one after another are found fastest.</summary>
+    /// <summary>Finds one of many KeyValues. It is fastest when the revisions are consecutive.</summary>
     public ValueSlice Find(Revision revision, ref BucketFinger finger)
     {
         for (int index = batches.Length - 1; index >= 0; index--)
@@ -37,11 +37,11 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
         return new ValueSlice(value);
     }
 
-    /// <summary>What to throw about a row of the key space that nobody can have written.</summary>
+    /// <summary>Creates the exception for a corrupt row in the "key" bucket.</summary>
     public CorruptDataException Damage(ReadOnlySpan<byte> key, string finding) =>
         DamagedRow.Of(pages.Read.Path, StoreBucket.Key, key, finding);
 
-    /// <summary>The same of a row known by its revision.</summary>
+    /// <summary>Creates the exception for the corrupt row at a revision.</summary>
     public CorruptDataException Damage(Revision revision, bool isDelete, string finding)
     {
         Span<byte> key = stackalloc byte[Revision.DeletionBytes];
@@ -52,7 +52,8 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
     public ReadOnlySpan<byte> Read(ValueSlice slice) =>
         slice.IsInPages ? slice.Mapped : batches[slice.Batch].Arena.Span(slice.Place);
 
-    /// <summary>The bytes as memory that may be kept: as it is if it lies in a batch, else copied.</summary>
+    /// <summary>Returns memory that stays valid after the view is released. Bytes in the mapped file are copied.
+    /// </summary>
     public ReadOnlyMemory<byte> Keep(ValueSlice slice) =>
         slice.IsInPages ? slice.Mapped.ToArray() : batches[slice.Batch].Arena.Memory(slice.Place);
 }

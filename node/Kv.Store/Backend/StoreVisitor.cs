@@ -1,4 +1,4 @@
 namespace Kv.Store;
 
-/// <summary>Sees one pair of a bucket; the spans are only good for the call.</summary>
+/// <summary>Visits one key and value of a bucket. The spans are valid only during the call.</summary>
 public delegate void StoreVisitor(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);

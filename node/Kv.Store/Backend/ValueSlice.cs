@@ -1,10 +1,10 @@
 namespace Kv.Store;
 
-/// <summary>Where an encoded KeyValue lies: in the mapped page file, or in a batch that is not yet in it. Good for as
-/// long as the view is held that found it. 16 bytes, as a large range keeps one for each of its keys.</summary>
+/// <summary>The location of an encoded KeyValue in the mapped file or in an uncommitted batch. It is valid while its
+/// view is held. It takes only 16 bytes, because a large range keeps one per key.</summary>
 internal readonly struct ValueSlice
 {
-    /// <summary>Stands for memory of the answer itself.</summary>
+    /// <summary>A special batch number for bytes in the response's own memory.</summary>
     public const int OwnBatch = (1 << BatchBits) - 1;
 
     private const int BatchBits = 8;

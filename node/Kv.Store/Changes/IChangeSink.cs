@@ -1,13 +1,13 @@
 namespace Kv.Store;
 
-/// <summary>Told of what each request changed, on the apply lane, once the changes can be read.</summary>
+/// <summary>Receives each request's changes on the apply thread, after they have become readable.</summary>
 public interface IChangeSink
 {
-    /// <summary>Called once for each request that changed something, in the order of revisions without gaps;
-    /// <paramref name="changes"/> is only good for the call (the memory its elements refer to may be kept).</summary>
+    /// <summary>Called once per revision, in order and without gaps. The span <paramref name="changes"/> is valid only
+    /// during the call, but its elements may be kept.</summary>
     void Publish(long revision, ReadOnlySpan<Change> changes);
 
-    /// <summary>The store was replaced by a snapshot, and <paramref name="revision"/> is its last: what happened in
-    /// between is not published, and can only be had from its history.</summary>
+    /// <summary>Called when a snapshot has moved the store to <paramref name="revision"/>. The skipped revisions are
+    /// not published and must be read from history.</summary>
     void Restore(long revision);
 }

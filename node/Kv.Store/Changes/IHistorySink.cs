@@ -1,9 +1,10 @@
 namespace Kv.Store;
 
-/// <summary>Takes the changes of the past that the store finds.</summary>
+/// <summary>Receives changes read from the store's history.</summary>
 public interface IHistorySink
 {
-    /// <summary>Whether changes of this key are wanted; those of others are passed over without being copied.</summary>
+    /// <summary>Whether the sink wants changes to this key. Unwanted changes are skipped without being copied.
+    /// </summary>
     bool Wants(ReadOnlySpan<byte> key);
 
     void Add(in Change change);

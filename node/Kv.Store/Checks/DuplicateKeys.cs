@@ -1,12 +1,11 @@
 namespace Kv.Store;
 
-/// <summary>Finds a key that one run through a transaction would put twice, or put and delete. The two lists of a
-/// transaction are looked at apart, as only one of them runs. The rule is etcd's to the letter, holes included, since
-/// clients have come to rely on what passes:
+/// <summary>Detects a key that a transaction would put twice, or both put and delete. The two branches are checked
+/// separately, because only one runs. Clients rely on what etcd accepts, so the check has the same gaps as etcd's:
 /// <list type="bullet">
-/// <item>a deletion of all keys from one on is not seen (nor one of nothing);</item>
-/// <item>a put inside a nested transaction counts against deletions of earlier ones, not of later ones;</item>
-/// <item>both branches of a nested transaction may put the same key, or one may put what the other deletes.</item>
+/// <item>Deletions of an open-ended or empty range are ignored.</item>
+/// <item>A put in a nested transaction conflicts with deletions in earlier ones, not in later ones.</item>
+/// <item>The two branches of a nested transaction never conflict with each other.</item>
 /// </list></summary>
 internal static class DuplicateKeys
 {
@@ -22,7 +21,7 @@ internal static class DuplicateKeys
             : KvError.None;
     }
 
-    // What most transactions are: one write, and reads.
+    // Fast path: most branches have at most one write, which cannot conflict.
     private static bool CanCollide(MessageList operations)
     {
         int writes = 0;

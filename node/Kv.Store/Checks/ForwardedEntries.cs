@@ -4,16 +4,15 @@ using Google.Protobuf;
 
 namespace Kv.Store;
 
-/// <summary>Looks at what another member asks to be logged. An entry that cannot be applied ends every member that
-/// comes to it, and again at each start, so it must not get into the log, whoever asks for it; etcd lets it
-/// in.</summary>
+/// <summary>Validates entries that other members forward. An entry that cannot be applied would crash every member,
+/// again after each restart, so it must never enter the log. etcd has no such check.</summary>
 public static class ForwardedEntries
 {
-    // Each level has at least one operation, of which etcd allows 128.
+    // Each nesting level uses at least one operation, and etcd allows 128 by default.
     private const int TxnLevelsMax = 200;
 
-    /// <summary>Whether an entry holds a request that can be applied. One without anything in it does no
-    /// harm.</summary>
+    /// <summary>Whether an entry holds a request that can be applied. An empty entry is harmless and is accepted.
+    /// </summary>
     public static bool HoldsRequest(ReadOnlySpan<byte> entry)
     {
         if (entry.IsEmpty)
@@ -33,8 +32,7 @@ public static class ForwardedEntries
         };
     }
 
-    /// <summary>Whether a change of the membership tells of a member as it has to; see
-    /// <see cref="MemberJson"/>.</summary>
+    /// <summary>Whether a membership change has a valid member in its context; see <see cref="MemberJson"/>.</summary>
     public static bool HoldsMember(MemberChange change, ReadOnlySpan<byte> context)
     {
         try

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>What a request may add to the page file, by etcd's estimate. Only requests with a cost are held against the
-/// quota, and only they are refused while there is no space.</summary>
+/// <summary>etcd's estimate of how much a request adds to the database. Only requests with a nonzero cost are checked
+/// against the quota or rejected during a NOSPACE alarm.</summary>
 public static class QuotaCost
 {
     public const long LeaseGrant = 64;
@@ -23,14 +23,14 @@ public static class QuotaCost
         return PutOverhead + put.Key.Length + put.Value.Length;
     }
 
-    /// <summary>The cost of the dearer branch, as it is not known yet which one will run.</summary>
+    /// <summary>Returns the cost of the more expensive branch, because either one may run.</summary>
     public static long Txn(ReadOnlySpan<byte> request)
     {
         var txn = new TxnRequestView(request);
         return Math.Max(Operations(txn.Success), Operations(txn.Failure));
     }
 
-    /// <summary>Whether a request of this cost may go on; a quota of 0 or less is none.</summary>
+    /// <summary>Whether a request of this cost fits into the quota. A quota of 0 or less is unlimited.</summary>
     public static bool Fits(long cost, long fileBytes, long quotaBytes) =>
         cost == 0 || quotaBytes <= 0 || fileBytes + cost < quotaBytes;
 

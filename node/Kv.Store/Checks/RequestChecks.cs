@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>What can be said of a request from the request alone, in the order in which etcd looks at it. Asked before
-/// a request is proposed: what fails here never reaches the log. Requests come as they came from the wire.</summary>
+/// <summary>Stateless validation of encoded requests, in the same order as etcd. It runs before a request is proposed,
+/// so invalid requests never reach the log.</summary>
 public static class RequestChecks
 {
     public static KvError Put(ReadOnlySpan<byte> request)
@@ -26,7 +26,8 @@ public static class RequestChecks
         return isSortable ? KvError.None : KvError.InvalidSortOption;
     }
 
-    /// <summary>As <see cref="Range"/>, and what a stream of ranges does not offer.</summary>
+    /// <summary>Runs the checks of <see cref="Range"/>, and rejects options that RangeStream does not support.
+    /// </summary>
     public static KvError RangeStream(ReadOnlySpan<byte> request)
     {
         KvError error = Range(request);
@@ -46,21 +47,21 @@ public static class RequestChecks
         return range.Key.IsEmpty ? KvError.EmptyKey : KvError.None;
     }
 
-    /// <summary>Checks a transaction and all in it. A nested one may have as many operations as the levels above it
-    /// left.</summary>
+    /// <summary>Checks a transaction recursively. A nested transaction may use only the part of the operation limit
+    /// that its parents leave.</summary>
     public static KvError Txn(ReadOnlyMemory<byte> request, int operationsMax)
     {
         KvError error = TxnLevel(request.Span, operationsMax);
         return error == KvError.None ? DuplicateKeys.Check(request) : error;
     }
 
-    /// <summary>Whether a transaction only reads, so that it need not enter the log; a nested one makes it write, as
-    /// etcd has it.</summary>
+    /// <summary>Whether a transaction only reads and can bypass the log. As in etcd, a nested transaction counts as a
+    /// write.</summary>
     public static bool IsReadOnly(ReadOnlySpan<byte> txn) =>
         AreRanges(new TxnRequestView(txn).Success) && AreRanges(new TxnRequestView(txn).Failure);
 
-    /// <summary>Whether every range of a transaction that only reads may be answered without asking the
-    /// cluster.</summary>
+    /// <summary>Whether all ranges of a read-only transaction are serializable, so that it needs no ReadIndex.
+    /// </summary>
     public static bool IsSerializable(ReadOnlySpan<byte> txn) =>
         AreSerializable(new TxnRequestView(txn).Success) && AreSerializable(new TxnRequestView(txn).Failure);
 

@@ -1,6 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>Children in order: child i holds the keys from separator i - 1 on, up to separator i.</summary>
+/// <summary>An inner node of the key index. Child i holds the keys from separator i - 1 (inclusive) to separator i
+/// (exclusive).</summary>
 internal sealed class IndexBranch : IndexNode
 {
     public const int ChildrenMax = 128;
@@ -30,7 +31,7 @@ internal sealed class IndexBranch : IndexNode
 
     public int IndexOf(ReadOnlySpan<byte> key) => Keys.Find(key, out int position) ? position + 1 : position;
 
-    /// <summary>Adds the right half of a child that was cut in two.</summary>
+    /// <summary>Inserts the right half of a child that was split.</summary>
     public void Insert(int left, ReadOnlySpan<byte> separator, IndexNode right)
     {
         Keys.Insert(left, separator);
@@ -41,7 +42,7 @@ internal sealed class IndexBranch : IndexNode
         _count++;
     }
 
-    /// <summary>Drops a child that is empty; its keys, should they come again, belong to a neighbour.</summary>
+    /// <summary>Removes an empty child. A sibling takes over its key range.</summary>
     public void RemoveAt(int index)
     {
         if (_count > 1)

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>Keys in order, each with its slot. Slots hold no references, so the collector need not look into
-/// them.</summary>
+/// <summary>A leaf of the key index: sorted keys, each with a slot. Slots contain no references, so the GC does not
+/// scan them.</summary>
 internal sealed class IndexLeaf : IndexNode
 {
     public const int KeysMax = 128;
@@ -12,7 +12,7 @@ internal sealed class IndexLeaf : IndexNode
 
     private KeySlot[] _slots = [];
 
-    // Where the last key came in, to tell keys that come in order from those that come at random.
+    // The position of the last insert, used to detect ascending inserts.
     private int _lastInsert = -1;
     private bool _isAscending;
 
@@ -20,13 +20,13 @@ internal sealed class IndexLeaf : IndexNode
 
     public Span<KeySlot> Slots => _slots.AsSpan(0, Keys.Count);
 
-    /// <summary>Slots in which a compaction could find something to drop.</summary>
+    /// <summary>The number of slots with old revisions or tombstones, which a compaction might drop.</summary>
     public int PastCount { get; set; }
 
     public int AllocatedBytes => Keys.AllocatedBytes + (_slots.Length * 32);
 
-    /// <summary>Too many keys, or so many bytes that moving them costs too much; of huge keys a few always
-    /// fit.</summary>
+    /// <summary>Whether the leaf has too many keys, or so many bytes that inserts are expensive. A few keys always fit,
+    /// however large they are.</summary>
     public bool IsOverfull => Count > KeysMax || (Keys.Bytes > BytesMax && Count > LargeKeysMin);
 
     public void Insert(int position, ReadOnlySpan<byte> key, in KeySlot slot)
@@ -48,8 +48,8 @@ internal sealed class IndexLeaf : IndexNode
         _lastInsert = -1;
     }
 
-    /// <summary>Cuts this leaf in two and returns the right one. Where keys come in order the cut is behind the last of
-    /// them, which leaves full leaves behind; else in the middle.</summary>
+    /// <summary>Splits the leaf and returns the right part. If inserts are ascending, it splits after the last insert
+    /// so that leaves stay full. Otherwise it splits in the middle.</summary>
     public IndexLeaf Split(out byte[] separator)
     {
         int cut = _isAscending && _lastInsert > 0 ? Math.Min(_lastInsert + 1, Count - 1) : Count / 2;
@@ -69,7 +69,7 @@ internal sealed class IndexLeaf : IndexNode
     public bool CanAbsorb(IndexLeaf right) =>
         Count + right.Count <= KeysMax * 3 / 4 && Keys.Bytes + right.Keys.Bytes <= BytesMax / 2;
 
-    /// <summary>Takes over all keys of the leaf that follows.</summary>
+    /// <summary>Merges the right sibling into this leaf.</summary>
     public void Absorb(IndexLeaf right)
     {
         for (int index = 0; index < right.Count; index++)

@@ -1,15 +1,15 @@
 namespace Kv.Store;
 
-/// <summary>A node of the index and a summary of all below it, by which a count passes over whole subtrees.</summary>
+/// <summary>A node of the key index. It summarizes its subtree, so that counting can skip whole subtrees.</summary>
 internal abstract class IndexNode
 {
-    // Of a leaf the keys, of a branch what separates its children. A field, as a struct that changes itself must be.
+    // A leaf's keys or a branch's separators. This is a mutable struct, so it must be a field.
     public PackedKeys Keys = new();
 
-    /// <summary>No key below was changed after this revision. If that is not later than the revision asked for, every
-    /// key stands as its slot says.</summary>
+    /// <summary>No key in the subtree has changed after this revision. Reads at this revision or later need only the
+    /// slots, not the history.</summary>
     public long NewestMain;
 
-    /// <summary>Keys below that are not deleted.</summary>
+    /// <summary>The number of keys in the subtree that are not deleted.</summary>
     public long Live;
 }

@@ -2,8 +2,8 @@ using System.Buffers;
 
 namespace Kv.Store;
 
-/// <summary>A walk over a range of the index, leaf by leaf. It remembers the key to go on with and nothing of the
-/// tree, so the index may change between two steps: what is not yet passed is seen as it is then.</summary>
+/// <summary>A leaf-by-leaf scan of a key range. It stores only the next key, not a tree position, so the index may
+/// change between steps.</summary>
 internal ref struct IndexScan
 {
     private readonly ReadOnlySpan<byte> _end;
@@ -22,14 +22,14 @@ internal ref struct IndexScan
 
     public bool IsDone { get; private set; }
 
-    /// <summary>The first key that is not yet passed.</summary>
+    /// <summary>The key at which the scan continues.</summary>
     public readonly ReadOnlySpan<byte> Next => _next;
 
     /// <summary>Whether the separator at <paramref name="index"/> lies within the range, or at its end.</summary>
     public readonly bool Reaches(in PackedKeys separators, int index) =>
         _isOpenEnded || separators.Compare(index, _end) <= 0;
 
-    /// <summary>The slots of a leaf that lie in the range and are not yet passed.</summary>
+    /// <summary>Returns the leaf's slots that are in the remaining range.</summary>
     public readonly (int From, int To) Within(IndexLeaf leaf)
     {
         leaf.Keys.Find(_next, out int from);
@@ -39,8 +39,7 @@ internal ref struct IndexScan
         return (from, to);
     }
 
-    /// <summary>Passes all before the separator at <paramref name="index"/>, or, if that is negative, all there
-    /// is.</summary>
+    /// <summary>Advances to the separator at <paramref name="index"/>. A negative index ends the scan.</summary>
     public void PassUpTo(in PackedKeys separators, int index)
     {
         if (index < 0 || !(_isOpenEnded || separators.Compare(index, _end) < 0))

@@ -1,10 +1,10 @@
 namespace Kv.Store;
 
-/// <summary>Which revisions each key has, in the order of keys: a B+tree whose leaves hold packed keys and, in the slot
-/// of each, its last revision. Earlier ones, down to the last compaction, stand aside in a table, as most keys have
-/// none. So a key costs some 45 bytes beyond itself, and what it shares with its neighbours costs nothing.
-/// <para>Not safe for concurrent use: the store's gate guards it. Walks can be cut into short steps
-/// (<see cref="IndexScan"/>), so that nobody holds the gate for long.</para></summary>
+/// <summary>Maps keys to their revisions. It is a B+tree whose leaves hold prefix-compressed keys and each key's latest
+/// revision. Most keys have no older revisions, so those are kept in a separate table. The overhead is about 45 bytes
+/// per key.
+/// <para>Not thread-safe: the store's index lock guards it. Scans run in short steps (<see cref="IndexScan"/>), so that
+/// the lock is never held for long.</para></summary>
 internal sealed class KeyIndex
 {
     private const int DepthMax = 16;
@@ -38,7 +38,7 @@ internal sealed class KeyIndex
         return slot.IsLive && slot.Main <= atRevision;
     }
 
-    /// <summary>Whether this revision of this key is still known, be it put or deletion.</summary>
+    /// <summary>Whether the index still has this revision of the key, as a put or a tombstone.</summary>
     public bool Contains(ReadOnlySpan<byte> key, Revision revision)
     {
         IndexLeaf leaf = LeafOf(key);
@@ -50,7 +50,7 @@ internal sealed class KeyIndex
             (slot.Past != KeySlot.NoPast && _past[slot.Past].Contains(revision));
     }
 
-    /// <summary>Notes that the key was put; returns what this made of it.</summary>
+    /// <summary>Records a put and returns the key's new state.</summary>
     public KeyState Put(ReadOnlySpan<byte> key, Revision revision)
     {
         IndexLeaf leaf = Descend(key);
@@ -66,7 +66,7 @@ internal sealed class KeyIndex
         return slot.State;
     }
 
-    /// <summary>Notes that the key was deleted; false, and nothing is noted, if it does not exist.</summary>
+    /// <summary>Records a deletion. Returns false if the key does not exist.</summary>
     public bool Delete(ReadOnlySpan<byte> key, Revision revision)
     {
         IndexLeaf leaf = Descend(key);
@@ -77,8 +77,8 @@ internal sealed class KeyIndex
         return true;
     }
 
-    /// <summary>Notes that a live key was deleted, in the leaf that <see cref="MoveNext"/> has just
-    /// returned.</summary>
+    /// <summary>Records the deletion of a live key in the leaf that <see cref="MoveNext"/> has just returned.
+    /// </summary>
     public void DeleteAt(IndexLeaf leaf, int position, Revision revision)
     {
         ref KeySlot slot = ref leaf.Slots[position];
@@ -86,7 +86,7 @@ internal sealed class KeyIndex
         Replace(leaf, ref slot, Deletion(revision));
     }
 
-    /// <summary>Takes in one row of the page file. Rows of a key come in the order of their revisions.</summary>
+    /// <summary>Adds a row from the database file. A key's rows must be added in revision order.</summary>
     public void RestorePut(ReadOnlySpan<byte> key, KeyState state)
     {
         var slot = new KeySlot
@@ -102,7 +102,7 @@ internal sealed class KeyIndex
     /// <inheritdoc cref="RestorePut"/>
     public void RestoreDelete(ReadOnlySpan<byte> key, Revision revision) => Set(Descend(key), key, Deletion(revision));
 
-    /// <summary>The next leaf of the walk and which of its slots are in the range.</summary>
+    /// <summary>Returns the scan's next leaf and the slots of it that are in range.</summary>
     public bool MoveNext(ref IndexScan scan, out IndexLeaf leaf, out int from, out int to)
     {
         if (scan.IsDone)
@@ -118,8 +118,8 @@ internal sealed class KeyIndex
         return true;
     }
 
-    /// <summary>Goes on counting the keys that existed at a revision, for about <paramref name="budget"/> slots'
-    /// worth of work. Subtrees that did not change since that revision are counted by their summary.</summary>
+    /// <summary>Continues counting the keys that existed at a revision, visiting about <paramref name="budget"/> slots.
+    /// Subtrees unchanged since that revision are counted from their summaries.</summary>
     public long Count(ref IndexScan scan, long atRevision, ref int budget)
     {
         long counted = 0;
@@ -144,9 +144,9 @@ internal sealed class KeyIndex
         return counted;
     }
 
-    /// <summary>Goes on forgetting what nobody may ask for once <paramref name="revision"/> is the oldest readable one:
-    /// per key all before the last revision up to it, and that one too if it is a deletion of an earlier
-    /// request. Returns whether of anything up to that revision something was kept.</summary>
+    /// <summary>Continues compacting at <paramref name="revision"/>. For each key it keeps the latest revision at or
+    /// before that one, unless that is an earlier tombstone, and drops all older ones. Returns whether any revision up
+    /// to the compaction revision was kept.</summary>
     public bool Compact(ref IndexScan scan, long revision, ref int budget)
     {
         bool isAnyKept = false;
@@ -171,7 +171,7 @@ internal sealed class KeyIndex
         return isAnyKept;
     }
 
-    /// <summary>Memory of keys and slots; what stands aside is not counted.</summary>
+    /// <summary>The memory used by keys and slots, excluding the table of older revisions.</summary>
     public long MeasureBytes() => MeasureBytes(_root);
 
     private static long MeasureBytes(IndexNode node)
@@ -207,7 +207,7 @@ internal sealed class KeyIndex
         return (IndexLeaf)node;
     }
 
-    // As LeafOf, but leaves the way there in _path for who is about to change something.
+    // Like LeafOf, but records the path in _path for a subsequent change.
     private IndexLeaf Descend(ReadOnlySpan<byte> key)
     {
         IndexNode node = _root;
@@ -281,7 +281,7 @@ internal sealed class KeyIndex
         _root = new IndexBranch(left, separator, right);
     }
 
-    // What lies behind the leaf at the end of the path begins with the nearest separator on the right.
+    // The next leaf starts at the nearest separator to the right of the current path.
     private void PassLeaf(ref IndexScan scan)
     {
         for (int level = _depth - 1; level >= 0; level--)
@@ -296,7 +296,7 @@ internal sealed class KeyIndex
         scan.PassUpTo(_root.Keys, -1);
     }
 
-    // Looks on the way down for children that begin where the walk stands and end within the range.
+    // Descends the tree looking for whole subtrees that start at the scan position and end within the range.
     private bool TryCountSubtrees(ref IndexScan scan, long atRevision, ref long counted)
     {
         IndexNode node = _root;
@@ -356,7 +356,7 @@ internal sealed class KeyIndex
         leaf.PastCount -= slot.IsLive ? 1 : 0;
     }
 
-    // A leaf that lost most of its keys goes, or joins a neighbour under the same branch.
+    // Removes an empty leaf, or merges a sparse one with a sibling.
     private void Shrink(IndexLeaf leaf)
     {
         IndexBranch parent = _path[_depth - 1];

@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-/// <summary>The last revision of one key, in place, and where its earlier ones are kept, if any are.</summary>
+/// <summary>A key's latest revision, and the location of its older revisions if it has any.</summary>
 internal struct KeySlot
 {
     public const int NoPast = -1;
@@ -9,7 +9,7 @@ internal struct KeySlot
     public long Main;
     public long Created;
 
-    /// <summary>The version that this revision made, or <see cref="DeletedVersion"/>.</summary>
+    /// <summary>The key's version at this revision, or <see cref="DeletedVersion"/>.</summary>
     public long Version;
     public int Sub;
 
@@ -18,7 +18,7 @@ internal struct KeySlot
 
     public readonly bool IsLive => Version != DeletedVersion;
 
-    /// <summary>Whether a compaction could find something to drop here.</summary>
+    /// <summary>Whether the key has old revisions or a tombstone, which a compaction might drop.</summary>
     public readonly bool HasPast => Past != NoPast || !IsLive;
 
     public readonly KeyState State => new(new Revision(Main, Sub), Created, Version);

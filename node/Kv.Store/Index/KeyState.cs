@@ -1,5 +1,5 @@
 namespace Kv.Store;
 
-/// <summary>What the index knows of a key as it was at some revision: enough to find its value and to answer all that
-/// is not about value or lease.</summary>
+/// <summary>A key's metadata at one revision. It locates the key's row, and has every KeyValue field except the key,
+/// value and lease.</summary>
 internal readonly record struct KeyState(Revision Modified, long Created, long Version);

@@ -4,17 +4,16 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Store;
 
-/// <summary>Sorted keys in one block of bytes, the part that all of them begin with written once.
+/// <summary>Sorted keys in one byte array, with their common prefix stored once.
 /// <code>
-/// _bytes  | shared prefix | suffix 0 | suffix 1 | ... | room to grow
-/// _ends                   ^end 0 is here      ^end 1
-/// _heads  the first four bytes of each suffix as a number
+/// _bytes  | shared prefix | suffix 0 | suffix 1 | ... | spare capacity
+/// _ends                              ^end 0     ^end 1
+/// _heads  the first four bytes of each suffix as an integer
 /// </code>
-/// Keys of a store share long beginnings (/registry/pods/...), so this takes less than the keys themselves, and a
-/// search looks only at what differs: it counts the heads that are less, many at a time and without a branch, then
-/// compares the few suffixes that have the same head. The prefix is chosen when a block is cut in two and gets shorter
-/// when a key that lacks it comes in. A struct inside the node that owns it: copying it would share the
-/// arrays.</summary>
+/// Keys usually share long prefixes (/registry/pods/...), so this saves memory and comparisons. A search
+/// counts the smaller heads with SIMD, then compares the few suffixes with an equal head. The prefix is
+/// chosen at a split and shrinks when a key without it is inserted. Do not copy this struct: the copies
+/// would share their arrays.</summary>
 internal struct PackedKeys
 {
     private byte[] _bytes;
@@ -35,7 +34,7 @@ internal struct PackedKeys
     /// <summary>Bytes taken by the prefix and all suffixes.</summary>
     public readonly int Bytes => _count == 0 ? _prefixLength : _ends[_count - 1];
 
-    /// <summary>Memory held, room to grow included.</summary>
+    /// <summary>The allocated memory, including spare capacity.</summary>
     public readonly int AllocatedBytes => _bytes.Length + (_ends.Length * (sizeof(int) + sizeof(uint)));
 
     private readonly ReadOnlySpan<byte> Prefix => _bytes.AsSpan(0, _prefixLength);
@@ -57,7 +56,7 @@ internal struct PackedKeys
         return key;
     }
 
-    /// <summary>The order of the key at <paramref name="index"/> against another.</summary>
+    /// <summary>Compares the key at <paramref name="index"/> with another key.</summary>
     public readonly int Compare(int index, ReadOnlySpan<byte> key)
     {
         int shared = key.CommonPrefixLength(Prefix);
@@ -66,7 +65,7 @@ internal struct PackedKeys
         return Suffix(index).SequenceCompareTo(key[_prefixLength..]);
     }
 
-    /// <summary>Finds the key, or else the position it would have.</summary>
+    /// <summary>Finds the key's position. If it is missing, returns false and the insert position.</summary>
     public readonly bool Find(ReadOnlySpan<byte> key, out int position)
     {
         int shared = key.CommonPrefixLength(Prefix);
@@ -139,8 +138,8 @@ internal struct PackedKeys
         _count--;
     }
 
-    /// <summary>The keys from <paramref name="first"/> up to, not including, <paramref name="end"/>, packed anew with
-    /// the longest prefix they have.</summary>
+    /// <summary>Copies the keys from <paramref name="first"/> (inclusive) to <paramref name="end"/> (exclusive),
+    /// repacked with their longest common prefix.</summary>
     public readonly PackedKeys Slice(int first, int end)
     {
         Invariant.Require(first >= 0 && first < end && end <= _count);
@@ -173,8 +172,8 @@ internal struct PackedKeys
         return slice;
     }
 
-    /// <summary>The shortest key that is greater than the one at <paramref name="index"/> - 1 and not greater than the
-    /// one at <paramref name="index"/>: what is enough to tell the two sides of a cut apart.</summary>
+    /// <summary>Returns the shortest separator for a split: greater than the key at <paramref name="index"/> - 1, and
+    /// at most the key at <paramref name="index"/>.</summary>
     public readonly byte[] ShortestBetween(int index)
     {
         ReadOnlySpan<byte> right = Suffix(index);
@@ -204,7 +203,7 @@ internal struct PackedKeys
             position += added.Length + suffix.Length;
         }
 
-        // What the prefix lost, each key gained.
+        // Each suffix has grown by the bytes removed from the prefix.
         for (int index = 0; index < _count; index++)
             _ends[index] += added.Length * index;
         _prefixLength = prefixLength;
@@ -213,7 +212,7 @@ internal struct PackedKeys
             _heads[index] = HeadOf(Suffix(index));
     }
 
-    // Shorter ones are filled up with zeros, so that a head that is less or greater still tells the order.
+    // Short suffixes are padded with zeros, so unequal heads still sort like their keys.
     private static uint HeadOf(ReadOnlySpan<byte> suffix)
     {
         if (suffix.Length >= sizeof(uint))
@@ -225,7 +224,7 @@ internal struct PackedKeys
         return head;
     }
 
-    // Each comparison leaves -1 where it holds, so subtracting the results counts.
+    // A vector comparison yields -1 for each match, so subtracting the results counts the matches.
     private readonly void CountHeads(uint head, out int less, out int same)
     {
         ReadOnlySpan<uint> heads = _heads.AsSpan(0, _count);
@@ -248,6 +247,7 @@ internal struct PackedKeys
         }
     }
 
-    // A quarter: blocks fill up sooner or later, and being copied each time costs more than the room.
+    // Grow by a quarter. Blocks eventually fill up, and copying on every insert would cost more than the spare
+    // capacity.
     private static int Roomier(int needed) => needed + (needed >> 2) + 4;
 }

@@ -1,13 +1,14 @@
 namespace Kv.Store;
 
-/// <summary>The revisions of one key before its last, oldest first. A life of the key runs from the put that created it
-/// to its deletion; each revision notes how far into its life it is, so that the life's first revision and the version
-/// are found without a search:
+/// <summary>A key's revisions before its latest one, oldest first. As in etcd, a generation lasts from the key's
+/// creation to its deletion. Each revision stores its position in its generation, which gives the create revision and
+/// version without a search:
 /// <code>
-/// put 3, put 4, delete 6, put 8, put 9:   place in life 0 1 2 0 1
-/// at 9: life began one place back, at 8; version 2
+/// put 3, put 4, delete 6, put 8, put 9:   positions 0 1 2 0 1
+/// at 9: the generation began one entry earlier, at 8; the version is 2
 /// </code>
-/// A compaction may have dropped the beginning of the first life only; what that life needs is kept beside.</summary>
+/// Compaction can drop the start of the first generation, so its create revision and version are stored
+/// separately.</summary>
 internal sealed class PastRevisions
 {
     private const int FirstCapacity = 2;
@@ -59,21 +60,22 @@ internal sealed class PastRevisions
         return false;
     }
 
-    /// <summary>Whether the oldest of these is not later than request <paramref name="main"/>.</summary>
+    /// <summary>Whether the oldest revision is at or before <paramref name="main"/>.</summary>
     public bool BeginsBy(long main) => _entries[0].Main <= main;
 
-    /// <summary>Whether the newest of these is a deletion made by request <paramref name="main"/>.</summary>
+    /// <summary>Whether the newest revision in this list is a tombstone at <paramref name="main"/>.</summary>
     public bool EndsWithDeletionAt(long main) => _entries[_count - 1].IsDelete && _entries[_count - 1].Main == main;
 
-    /// <summary>Drops what nobody may ask for once <paramref name="revision"/> is the oldest readable one, given that
-    /// the key's last revision is later than that.</summary>
+    /// <summary>Drops the revisions that a compaction at <paramref name="revision"/> makes unreadable. The key's latest
+    /// revision must be after it.</summary>
     public void Compact(long revision)
     {
         int keep = LastUpTo(revision);
         if (keep < 0)
             return;
 
-        // A deletion made by the very request is still an event of that revision, older ones are nothing.
+        // Keep a tombstone at the compaction revision itself, because watchers can still receive it. Drop older
+        // tombstones.
         if (_entries[keep].IsDelete && _entries[keep].Main < revision)
             keep++;
         else if (keep > 0 && _entries[keep - 1].IsDelete && _entries[keep - 1].Main == revision)
@@ -128,7 +130,7 @@ internal sealed class PastRevisions
         return high;
     }
 
-    // 16 bytes: the sign of the place tells a deletion.
+    // Packed into 16 bytes. A negative position marks a tombstone.
     private struct Entry(long main, int sub, int place, bool isDelete)
     {
         public readonly long Main = main;

@@ -1,8 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>The earlier revisions of those keys that have some, by number. A number in the slot of a key takes half the
-/// room of a reference, and leaves the collector nothing to follow there. Grows block by block, as copying
-/// a table of millions would stop the lane.</summary>
+/// <summary>Holds the older revisions of the keys that have any. Slots refer to it by number, which is half the size of
+/// a reference and needs no GC tracing. It grows in blocks, because copying millions of entries would stall the apply
+/// thread.</summary>
 internal sealed class PastTable
 {
     private const int BlockBits = 12;

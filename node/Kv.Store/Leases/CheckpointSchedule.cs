@@ -1,7 +1,7 @@
 namespace Kv.Store.Leases;
 
-/// <summary>When to tell the members what remains of each long lease, so that a new leader need not give it its whole
-/// TTL again: once in an interval, for leases that last longer than one.</summary>
+/// <summary>Schedules lease checkpoints, which replicate the remaining TTL so that a new leader need not restart it.
+/// Each lease longer than the checkpoint interval gets one per interval.</summary>
 internal sealed class CheckpointSchedule(LeaseClockOptions options)
 {
     private readonly PriorityQueue<Lease, long> _due = new();
@@ -21,12 +21,12 @@ internal sealed class CheckpointSchedule(LeaseClockOptions options)
             _due.Dequeue();
             long expiry = lease.Expiry;
             if (lease.IsRevoked || expiry <= now)
-                continue; // gone, or about to go
+                continue; // revoked or expired
 
             Add(lease, now);
             long remaining = (expiry - now + TimeSpan.TicksPerSecond - 1) / TimeSpan.TicksPerSecond;
             if (remaining >= lease.Ttl)
-                continue; // just kept alive
+                continue; // just renewed
             due.Add(new LeaseCheckpoint(lease.Id, remaining));
             taken++;
         }

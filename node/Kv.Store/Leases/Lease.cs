@@ -1,27 +1,25 @@
 namespace Kv.Store.Leases;
 
-/// <summary>One lease. What is replicated (its TTL, what remained of it at the last checkpoint, its keys) is changed by
-/// <see cref="LeaseBook"/> on the apply lane; when it ends is known to the leader alone and belongs to
-/// <see cref="LeaseClock"/>.</summary>
+/// <summary>One lease. <see cref="LeaseBook"/> updates its replicated state (TTL, checkpoint and keys) on the apply
+/// thread. Its expiry time exists only on the leader and is managed by <see cref="LeaseClock"/>.</summary>
 internal sealed class Lease(long id, long loggedTtl, long ttl, long remainingTtl)
 {
     private long _remainingTtl = remainingTtl;
     private bool _isRevoked;
 
-    // Ticks of the leader's clock; a plain field, since it is exchanged by request threads and the clock's lane.
+    // In ticks of the leader's clock. Request threads and the expiry loop update it with interlocked operations.
     private long _expiry = LeaseClock.Never;
 
     public long Id { get; } = id;
 
-    /// <summary>In seconds, as the log says: what is stored.</summary>
+    /// <summary>The TTL in seconds from the log entry. This is the value that is stored.</summary>
     public long LoggedTtl { get; } = loggedTtl;
 
-    /// <summary>In seconds, as this member would count it: what the log says, or the shortest that its flags
-    /// allow.</summary>
+    /// <summary>The effective TTL in seconds: the logged TTL, raised to this member's minimum.</summary>
     public long Ttl { get; } = ttl;
 
-    /// <summary>Seconds that remained at the last checkpoint, for a new leader to go on from; 0 if there was none since
-    /// it was last kept alive.</summary>
+    /// <summary>The seconds remaining at the last checkpoint, from which a new leader continues. 0 if there has been no
+    /// checkpoint since the last renewal.</summary>
     public long RemainingTtl
     {
         get => Volatile.Read(ref _remainingTtl);
@@ -36,13 +34,14 @@ internal sealed class Lease(long id, long loggedTtl, long ttl, long remainingTtl
 
     public long Expiry => Volatile.Read(ref _expiry);
 
-    /// <summary>Guarded by the book.</summary>
+    /// <summary>The attached keys. Guarded by the lease store's lock.</summary>
     public LeaseKeys Keys { get; } = new();
 
-    /// <summary>In which term of leadership of this member the clock came to know it. The clock's lane only.</summary>
+    /// <summary>Identifies the leadership period in which this member scheduled the lease's expiry. Used only by the
+    /// expiry loop.</summary>
     public int Reign { get; set; }
 
-    /// <summary>Sets when it ends, unless that was changed from <paramref name="found"/> meanwhile.</summary>
+    /// <summary>Sets the expiry time if it still equals <paramref name="found"/>.</summary>
     public bool TrySetExpiry(long expiry, long found) =>
         Interlocked.CompareExchange(ref _expiry, expiry, found) == found;
 

@@ -5,11 +5,11 @@ using Google.Protobuf;
 
 namespace Kv.Store.Leases;
 
-/// <summary>The leases there are and the keys that hang on each, as the log says: the same on every member, with no
-/// notion of time. A lease is kept in the bucket <c>lease</c> (its id in eight bytes, big-endian, and a
-/// <c>leasepb.Lease</c>); which keys hang on it is found anew from the keys themselves when the store opens.
-/// <para>Changed on the apply lane. From any thread: whether a lease exists, and its keys, which a lock guards that
-/// the apply lane all but always finds free.</para></summary>
+/// <summary>The replicated state of all leases and their attached keys. It does not track time. Each lease is stored in
+/// the <c>lease</c> bucket as a <c>leasepb.Lease</c> under its 8-byte big-endian ID. Attachments are rebuilt from the
+/// keys when the store opens.
+/// <para>Only the apply thread changes it. Any thread may check that a lease exists and list its keys, which are
+/// guarded by a rarely contended lock.</para></summary>
 public sealed class LeaseBook : ILeaseAttachments
 {
     /// <summary>The longest a lease may be granted for, in seconds.</summary>
@@ -22,9 +22,9 @@ public sealed class LeaseBook : ILeaseAttachments
     private readonly Backend _backend;
     private volatile ConcurrentDictionary<long, Lease> _leases;
 
-    /// <param name="ttlMin">What a shorter lease is raised to, in seconds: one must outlive the election of a leader
-    /// who could keep it alive. It follows from a flag of this member, so it is never stored: it raises what this
-    /// member proposes and how it counts time.</param>
+    /// <param name="ttlMin">The minimum TTL in seconds, which lets a lease survive a leader election. It depends on
+    /// this member's flags, so it is never applied to stored TTLs. It affects only this member's proposals and expiry
+    /// times.</param>
     public LeaseBook(Backend backend, long ttlMin)
     {
         _backend = backend;
@@ -33,21 +33,21 @@ public sealed class LeaseBook : ILeaseAttachments
         _leases = Load(backend);
     }
 
-    /// <summary>How many leases there are. Any thread, but not for every request.</summary>
+    /// <summary>The number of leases. Thread-safe, but too slow to call for every request.</summary>
     public int Count => _leases.Count;
 
-    /// <summary>Told of leases that come and go; set once, before anything is applied.</summary>
+    /// <summary>Notified of grants and revocations. Set once, before any entry is applied.</summary>
     internal LeaseClock? Clock { get; set; }
 
     internal IEnumerable<Lease> Leases => _leases.Values;
 
-    /// <summary>The lessor's rule for a request, before it is proposed and when it is applied. Any thread.</summary>
+    /// <summary>Validates a TTL as etcd's lessor does, both before proposing and when applying. Thread-safe.</summary>
     public static KvError CheckTtl(long ttl) => ttl > TtlMax ? KvError.LeaseTtlTooLarge : KvError.None;
 
-    /// <summary>The TTL that a lease has that was asked for with <paramref name="ttl"/>.</summary>
+    /// <summary>The TTL granted for a request for <paramref name="ttl"/>.</summary>
     public long GrantedTtl(long ttl) => Math.Max(ttl, _ttlMin);
 
-    /// <summary>Adds a lease; <paramref name="grantedTtl"/> is the TTL that it has then.</summary>
+    /// <summary>Adds a lease and returns its effective TTL in <paramref name="grantedTtl"/>.</summary>
     public KvError Grant(long id, long ttl, out long grantedTtl)
     {
         grantedTtl = GrantedTtl(ttl);
@@ -64,8 +64,8 @@ public sealed class LeaseBook : ILeaseAttachments
         return KvError.None;
     }
 
-    /// <summary>Finds the keys to be deleted, in order, before the lease is removed. Any thread, but they only stay so
-    /// on the apply lane.</summary>
+    /// <summary>Gets a lease's keys in sorted order. Thread-safe, but outside the apply thread the result may become
+    /// stale immediately.</summary>
     public bool TryGetKeys(long id, [NotNullWhen(true)] out byte[][]? sortedKeys)
     {
         sortedKeys = null;
@@ -76,7 +76,8 @@ public sealed class LeaseBook : ILeaseAttachments
         return true;
     }
 
-    /// <summary>Ends a lease whose keys are deleted: part of the same entry, and so of the same commit.</summary>
+    /// <summary>Removes a lease. Its keys must have been deleted in the same entry, so that both changes commit
+    /// together.</summary>
     public KvError Remove(long id)
     {
         if (!_leases.TryRemove(id, out Lease? lease))
@@ -92,8 +93,9 @@ public sealed class LeaseBook : ILeaseAttachments
         return KvError.None;
     }
 
-    /// <summary>Notes what remained of a lease when the leader looked, for the next leader. Members of etcd store that
-    /// only if they are told to, or once all are of 3.6: the hash that members compare does not cover leases.</summary>
+    /// <summary>Stores a lease's remaining TTL for the next leader. etcd persists it only if configured to or from
+    /// cluster version 3.6. The difference is harmless, because the hash that members compare excludes leases.
+    /// </summary>
     public KvError Checkpoint(long id, long remainingTtl)
     {
         if (!_leases.TryGetValue(id, out Lease? lease))
@@ -126,15 +128,15 @@ public sealed class LeaseBook : ILeaseAttachments
 
     public void Detach(ReadOnlySpan<byte> key)
     {
-        // Asked for every put without a lease and every deletion; where there are no leases it must cost nothing.
+        // This runs for every deletion and every put without a lease, so it must be cheap when no key has a lease.
         if (_leaseOfKey.Count == 0 || !_leaseOfKeySpan.Remove(key, out byte[]? known, out Lease? lease))
             return;
         lock (_keysGate)
             lease.Keys.Remove(known);
     }
 
-    /// <summary>Forgets all, and says what another store says, which a snapshot from the leader puts in the place of
-    /// this. The keys are attached anew by whoever reads them. The apply lane's.</summary>
+    /// <summary>Replaces all leases with those of a snapshot. Keys are attached again when the key index is rebuilt.
+    /// Call on the apply thread.</summary>
     internal void Restore(IBucketReader from)
     {
         foreach (Lease gone in _leases.Values)

@@ -1,20 +1,17 @@
 namespace Kv.Store.Leases;
 
-/// <summary>When leases end: known to the leader alone, and no part of what is replicated. Elsewhere no lease ever
-/// ends, and a new leader begins anew, giving each lease its time again. So what is known here is of one term of
-/// leadership, and of no worth in any other, even if this member leads again before it has taken notice.
-/// <para>The moment a lease ends is one number in the lease. Keeping it alive moves that number on and touches
-/// nothing else, so it takes no lock, and millions may be kept alive by any number of threads. The clock's own lane has
-/// a heap of moments at which to look at a lease; what it finds then decides: if the lease was moved on it is looked
-/// at again at its new end, and if not it has ended. To end it exchanges the number for a mark, which no keeper
-/// overcomes: a lease is either kept alive or handed out for revoking, never both.</para>
-/// <para>Threads: <see cref="Promote"/>, <see cref="Demote"/>, <see cref="TakeExpired"/> and
-/// <see cref="TakeCheckpoints"/> belong to one lane; the other public members to any thread.</para></summary>
+/// <summary>Tracks when leases expire. Only the leader does this, and the state is not replicated. It is valid for one
+/// term: each new leadership restarts all leases' timers, even if the same member is re-elected.
+/// <para>A renewal only updates the lease's expiry field, without a lock. The expiry loop keeps a heap of times at
+/// which to check each lease. If the lease was renewed, the check is rescheduled. Otherwise a compare-and-swap marks it
+/// as expired, so a lease is never both renewed and revoked.</para>
+/// <para>Only the expiry loop may call <see cref="Promote"/>, <see cref="Demote"/>, <see cref="TakeExpired"/> and
+/// <see cref="TakeCheckpoints"/>. The other public members are thread-safe.</para></summary>
 public sealed class LeaseClock
 {
     internal const long Never = long.MaxValue;
 
-    // Handed out for revoking. Lies before every time.
+    // The expiry value of a lease that is being revoked. It is earlier than any real time.
     private const long Ended = long.MinValue;
 
     private const int StaleKept = 1024;
@@ -42,10 +39,10 @@ public sealed class LeaseClock
         book.Clock = this;
     }
 
-    /// <summary>The term of leadership that it is at work for; 0 while this member does not lead.</summary>
+    /// <summary>The term for which expiry is being tracked; 0 if this member is not the leader.</summary>
     public ulong Term => Volatile.Read(ref _term);
 
-    /// <summary>Whether there is no lease to look after. The lane's.</summary>
+    /// <summary>Whether there are no leases to track. Call only from the expiry loop.</summary>
     public bool IsIdle
     {
         get
@@ -60,14 +57,14 @@ public sealed class LeaseClock
 
     private long Now => _time.GetElapsedTime(_start).Ticks;
 
-    /// <summary>This member leads now, in this term. Every lease gets its whole TTL, or what remained of it at the last
-    /// checkpoint, and <paramref name="extension"/> more, in which clients find the new leader; and where too many
-    /// would end together they are spread.</summary>
+    /// <summary>Starts tracking when this member becomes leader. Each lease gets its full or checkpointed TTL, plus
+    /// <paramref name="extension"/> for clients to find the new leader. Expiries are spread out if too many would
+    /// coincide.</summary>
     public void Promote(ulong term, TimeSpan extension)
     {
         Clear();
 
-        // From here on grants come by themselves; those that were there before are found below. Some are both.
+        // From now on new grants are reported, and the loop below finds existing leases. A lease may be seen both ways.
         _takesGrants = true;
         long now = Now;
         var leases = new List<(long Expiry, Lease Lease)>();
@@ -93,7 +90,7 @@ public sealed class LeaseClock
         Volatile.Write(ref _term, term);
     }
 
-    /// <summary>This member leads no more: nothing ends here.</summary>
+    /// <summary>Stops all expiry when this member loses leadership.</summary>
     public void Demote()
     {
         Clear();
@@ -101,9 +98,8 @@ public sealed class LeaseClock
             lease.SetExpiry(Never);
     }
 
-    /// <summary>Adds to <paramref name="expired"/> the leases that have ended and are to be revoked, those that ended
-    /// first at the front, and no more than one pass may have. Whoever proposes the revoking makes sure first that
-    /// this member still leads.</summary>
+    /// <summary>Adds expired leases to <paramref name="expired"/>, oldest first, up to the limit per pass. The caller
+    /// must confirm leadership before it proposes to revoke them.</summary>
     public void TakeExpired(List<long> expired)
     {
         if (Term == 0)
@@ -126,7 +122,7 @@ public sealed class LeaseClock
         }
     }
 
-    /// <summary>Adds to <paramref name="due"/> what remains of long leases, for the members to remember.</summary>
+    /// <summary>Adds the checkpoints that should be proposed now to <paramref name="due"/>.</summary>
     public void TakeCheckpoints(List<LeaseCheckpoint> due)
     {
         if (Term == 0)
@@ -136,8 +132,8 @@ public sealed class LeaseClock
         _checkpoints.Take(now, due);
     }
 
-    /// <summary>Gives a lease its whole TTL again; <paramref name="ttl"/> is that, in seconds.</summary>
-    /// <param name="term">In which this member is known to lead; 0 if it is not.</param>
+    /// <summary>Renews a lease and returns its full TTL in <paramref name="ttl"/>, in seconds.</summary>
+    /// <param name="term">The term in which this member's leadership is confirmed, or 0.</param>
     public LeaseRenewal Renew(long id, ulong term, out long ttl)
     {
         ttl = 0;
@@ -151,7 +147,7 @@ public sealed class LeaseClock
             long now = Now;
             long expiry = lease.Expiry;
             if (term != Term)
-                return LeaseRenewal.NotPrimary; // since a moment ago, and the end of the lease may be another's
+                return LeaseRenewal.NotPrimary; // leadership just changed; the expiry may be stale
             if (expiry <= now)
                 return LeaseRenewal.NotFound;
             if (lease.RemainingTtl > 0)
@@ -165,7 +161,7 @@ public sealed class LeaseClock
         }
     }
 
-    /// <summary>How long a lease lives; of meaning on the leader alone.</summary>
+    /// <summary>Gets a lease's remaining and granted TTL. Meaningful only on the leader.</summary>
     public bool TryGetLife(long id, out LeaseLife life)
     {
         life = default;
@@ -177,7 +173,7 @@ public sealed class LeaseClock
         return true;
     }
 
-    /// <summary>All leases, those that end first at the front; where nothing ends, by id.</summary>
+    /// <summary>Returns all lease IDs sorted by expiry. On a follower, they are sorted by ID.</summary>
     public long[] IdsByRemainingTime()
     {
         var found = new List<(long Expiry, long Id)>();
@@ -191,21 +187,21 @@ public sealed class LeaseClock
         return ids;
     }
 
-    /// <summary>A lease was granted. The apply lane's.</summary>
+    /// <summary>Called on the apply thread when a lease is granted.</summary>
     internal void OnGranted(Lease lease)
     {
         if (!_takesGrants)
             return;
 
-        // First when it ends, since the clock's lane looks at that as soon as it hears of the lease; and not over what
-        // Promote may have set.
+        // Set the expiry before queueing the lease, because the expiry loop may read it immediately. Keep any value
+        // that Promote has set.
         lease.TrySetExpiry(Now + (lease.Ttl * TimeSpan.TicksPerSecond), found: Never);
         lock (_gate)
             _granted.Add(lease);
     }
 
-    /// <summary>A lease was revoked; its entry in the heap stays until its time, or until there are too many such. The
-    /// apply lane's.</summary>
+    /// <summary>Called on the apply thread when a lease is revoked. Its heap entry stays until it is due or too many
+    /// entries are stale.</summary>
     internal void OnRevoked()
     {
         if (_takesGrants)
@@ -242,7 +238,7 @@ public sealed class LeaseClock
     private void Schedule(Lease lease, long now)
     {
         if (lease.Reign == _reign)
-            return; // granted while Promote was at work, and found by it
+            return; // already scheduled by Promote
         lease.Reign = _reign;
         LookAt(lease, lease.Expiry);
         _checkpoints.Add(lease, now);
@@ -250,8 +246,8 @@ public sealed class LeaseClock
 
     private void LookAt(Lease lease, long time) => _looks.Enqueue(lease, time);
 
-    /// <summary>Whether the lease is to be handed out now, for the first time or again; if not, it is looked at when
-    /// it ends.</summary>
+    /// <summary>Returns true if the lease has expired and should be revoked, including retries. Otherwise schedules a
+    /// check at its expiry time.</summary>
     private bool TryEnd(Lease lease, long now)
     {
         while (true)

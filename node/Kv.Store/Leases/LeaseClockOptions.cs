@@ -1,24 +1,25 @@
 namespace Kv.Store.Leases;
 
-/// <summary>How the leader ends leases.</summary>
+/// <summary>Options for lease expiry and checkpoints on the leader.</summary>
 public sealed record LeaseClockOptions
 {
-    /// <summary>Leases handed out for revoking in one pass. With a pass each half second that is a thousand a second,
-    /// which leaves room for other writes when a million end together.</summary>
+    /// <summary>The maximum number of leases revoked per pass. Two passes per second revoke 1,000, which leaves room
+    /// for other writes during a mass expiry.</summary>
     public int ExpiredMax { get; init; } = 500;
 
-    /// <summary>When a lease that was handed out is still there it is handed out again after this long.</summary>
+    /// <summary>How long to wait before retrying the revocation of an expired lease.</summary>
     public TimeSpan RevokeRetry { get; init; } = TimeSpan.FromSeconds(7);
 
-    /// <summary>A new leader lets no more leases end in one second, fewer than a second's passes can revoke.</summary>
+    /// <summary>A new leader spreads expiries to at most this many per second, which is below the revocation rate.
+    /// </summary>
     public int ExpiriesPerSecondMax { get; init; } = 750;
 
-    /// <summary>How often what remains of a long lease is told to the other members; null for never.</summary>
+    /// <summary>How often the remaining TTL of long leases is replicated; null disables checkpoints.</summary>
     public TimeSpan? CheckpointInterval { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Called each time a lease is kept alive, on the thread that does; must be quick.</summary>
+    /// <summary>Called for each renewal, on the renewing thread. Must be fast.</summary>
     public Action? Renewed { get; init; }
 
-    /// <summary>Leases told of in one request.</summary>
+    /// <summary>The maximum number of leases in one checkpoint request.</summary>
     public int CheckpointsMax { get; init; } = 1000;
 }

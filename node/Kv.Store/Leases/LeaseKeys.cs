@@ -1,7 +1,7 @@
 namespace Kv.Store.Leases;
 
-/// <summary>The keys of a lease. Most leases have none or one, and there may be a million of them, so only those with
-/// more get a set.</summary>
+/// <summary>The keys attached to a lease. There may be a million leases, most with at most one key, so a set is
+/// allocated only for two or more.</summary>
 internal sealed class LeaseKeys
 {
     private byte[]? _only;
@@ -34,7 +34,6 @@ internal sealed class LeaseKeys
             _many.Remove(key);
     }
 
-    /// <summary>A copy in the order of keys.</summary>
     public byte[][] ToSortedArray()
     {
         if (_many is null)

@@ -1,4 +1,4 @@
 namespace Kv.Store.Leases;
 
-/// <summary>How long a lease still lives, in whole seconds, and what it was granted for.</summary>
+/// <summary>A lease's remaining and granted TTL, in whole seconds.</summary>
 public readonly record struct LeaseLife(long RemainingTtl, long GrantedTtl);

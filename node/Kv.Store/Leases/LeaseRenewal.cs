@@ -1,18 +1,18 @@
 namespace Kv.Store.Leases;
 
-/// <summary>What became of a wish to keep a lease alive.</summary>
+/// <summary>The result of a lease renewal.</summary>
 public enum LeaseRenewal
 {
-    /// <summary>It lives for its whole TTL from now.</summary>
+    /// <summary>The lease has its full TTL again.</summary>
     Renewed,
 
-    /// <summary>There is none, or it has ended and only waits to be revoked.</summary>
+    /// <summary>The lease does not exist or has expired.</summary>
     NotFound,
 
-    /// <summary>This member does not lead: ask the leader.</summary>
+    /// <summary>This member is not the leader. The renewal must go to the leader.</summary>
     NotPrimary,
 
-    /// <summary>A checkpoint says that less of it remains. A checkpoint of 0 must be applied first, or a new leader
-    /// would go on from the old one; then ask again.</summary>
+    /// <summary>The lease has a checkpoint, from which a new leader would continue. Apply a checkpoint of 0 to clear
+    /// it, then retry.</summary>
     MustClearCheckpoint,
 }

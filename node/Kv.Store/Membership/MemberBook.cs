@@ -2,10 +2,9 @@ using System.Text;
 
 namespace Kv.Store;
 
-/// <summary>The members of the cluster, the ids that were removed, and the version that all agree on, as of the last
-/// applied entry.
-/// Stored in etcd's buckets "members", "members_removed" and "cluster". Changed on the apply lane; readers see an
-/// immutable <see cref="MemberList"/>.</summary>
+/// <summary>The members, removed IDs and cluster version as of the last applied entry. They are stored in etcd's
+/// "members", "members_removed" and "cluster" buckets. The apply thread changes them; readers see an immutable
+/// <see cref="MemberList"/>.</summary>
 public sealed class MemberBook
 {
     private static readonly Version FirstWrittenDown = new(3, 6, 0);
@@ -22,17 +21,17 @@ public sealed class MemberBook
         _list = MemberList.Load(backend);
     }
 
-    /// <summary>Called on the apply lane after each change.</summary>
+    /// <summary>Called on the apply thread after each change.</summary>
     public Action? Changed
     {
         get => _changed;
         set => _changed = value;
     }
 
-    /// <summary>In the order of ids.</summary>
+    /// <summary>The members, sorted by ID.</summary>
     public IReadOnlyList<ClusterMember> Members => _list.Members;
 
-    /// <summary>As <c>3.5.0</c>; empty until the first leader has set it.</summary>
+    /// <summary>The cluster version, such as <c>3.5.0</c>. Empty until the first leader sets it.</summary>
     public string Version => _list.Version;
 
     /// <summary>The target version of a downgrade in progress; null if there is none.</summary>
@@ -45,12 +44,13 @@ public sealed class MemberBook
     /// <summary>The membership in the format of a <c>.snap</c> file.</summary>
     public byte[] ToV2StoreJson() => _list.ToV2StoreJson();
 
-    /// <summary>Whether a change would be applied if it came next. To be asked before a change is proposed.</summary>
+    /// <summary>Checks a change against the current membership. Call this before proposing the change.</summary>
     public KvError Check(MemberChange change, ulong id, ReadOnlySpan<byte> context) =>
         MembershipRules.Check(_list, change, id, context);
 
-    /// <summary>Applies a committed change by <see cref="MembershipRules"/>, or returns why it does not fit.</summary>
-    /// <param name="context">etcd's JSON of the member.</param>
+    /// <summary>Applies a committed change according to <see cref="MembershipRules"/>, or returns why it is invalid.
+    /// </summary>
+    /// <param name="context">The member in etcd's JSON format.</param>
     public KvError Apply(MemberChange change, ulong id, ReadOnlySpan<byte> context)
     {
         KvError error = MembershipRules.Apply(_list, change, id, context, out MemberList next);
@@ -63,7 +63,8 @@ public sealed class MemberBook
     public void SetAttributes(ulong id, string name, IReadOnlyList<string> clientUrls) =>
         Replace(_list.WithAttributes(id, name, clientUrls));
 
-    /// <summary>Applies a request to the members alone, because the rest of the store already contains it.</summary>
+    /// <summary>Applies only a request's effect on the membership, because the rest of the store already contains the
+    /// request.</summary>
     public void Replay(ReadOnlySpan<byte> entry)
     {
         var replay = new MembershipReplay(_list, new V2Keys(), stored: MemberList.Empty);
@@ -71,8 +72,8 @@ public sealed class MemberBook
         Replace(replay.Members);
     }
 
-    /// <summary>Makes this book and its buckets say what <paramref name="truth"/> says. Returns the differences in
-    /// words; none if there were none.</summary>
+    /// <summary>Overwrites the stored membership with <paramref name="truth"/>. Returns a description of each
+    /// difference.</summary>
     public IReadOnlyList<string> Repair(MemberList truth)
     {
         var stored = MemberList.Load(_backend);
@@ -82,8 +83,8 @@ public sealed class MemberBook
         return differences;
     }
 
-    /// <summary>When the cluster goes back to an older version its files do too, or no member of that version could
-    /// open them.</summary>
+    /// <summary>Sets the cluster version. A downgrade also lowers the storage version, so that the older etcd can open
+    /// the file.</summary>
     public void SetVersion(string version)
     {
         _backend.Put(StoreBucket.Cluster, MemberRows.VersionKey, Encoding.ASCII.GetBytes(version));
@@ -105,8 +106,8 @@ public sealed class MemberBook
         _list = _list with { Downgrade = target };
     }
 
-    /// <summary>Replaces everything by the membership of another store. Its rows are corrected by
-    /// <see cref="Repair"/>, once that store is in place. To be called on the apply lane.</summary>
+    /// <summary>Replaces the in-memory membership with that of a snapshot. <see cref="Repair"/> corrects the rows after
+    /// the snapshot is installed. Call on the apply thread.</summary>
     internal void Restore(MemberList next)
     {
         _list = next;
@@ -149,7 +150,7 @@ public sealed class MemberBook
             SurplusLearners.Write(_backend, next.Surplus);
     }
 
-    // The formats differ in this alone. One that is not written down is that of 3.5, and stays it.
+    // The storage formats differ only in this key. If the key is missing, the format is 3.5 and is left unchanged.
     private void LowerStorage(Version to)
     {
         bool isThere = _backend.TryGet(StoreBucket.Meta, MetaKeys.StorageVersion, out byte[] stored);

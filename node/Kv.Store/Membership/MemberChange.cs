@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-/// <summary>What a logged change does to a member; the numbers are raftpb's.</summary>
+/// <summary>The type of a membership change. The values match raftpb.</summary>
 public enum MemberChange
 {
     AddVoter = 0,

@@ -5,11 +5,11 @@ using System.Text;
 
 namespace Kv.Store;
 
-/// <summary>Ids as etcd computes them, so that a member that is given the same flags has the same id.</summary>
+/// <summary>Computes IDs as etcd does, so that the same flags produce the same member and cluster IDs.</summary>
 public static class MemberIds
 {
-    /// <summary>The id of a member of a new cluster: from its peer URLs and the cluster's token. One that joins later
-    /// has no token but a time, so that it never gets the id of one that was removed.</summary>
+    /// <summary>Computes a member ID from the peer URLs and the cluster token. A member that joins later uses the time
+    /// instead of a token, so it never gets the ID of a removed member.</summary>
     public static ulong OfMember(IEnumerable<string> peerUrls, string token, DateTimeOffset? joined = null)
     {
         string text = string.Concat(peerUrls.Order(StringComparer.Ordinal)) + token;
@@ -18,7 +18,7 @@ public static class MemberIds
         return FirstBytes(Encoding.UTF8.GetBytes(text));
     }
 
-    /// <summary>The id of a cluster: from those of its first members.</summary>
+    /// <summary>Computes a cluster ID from the IDs of the initial members.</summary>
     public static ulong OfCluster(IEnumerable<ulong> memberIds)
     {
         ulong[] ids = [.. memberIds.Order()];
@@ -28,10 +28,10 @@ public static class MemberIds
         return FirstBytes(text);
     }
 
-    /// <summary>As ids are written in paths, buckets and log lines: hexadecimal, no zeros in front.</summary>
+    /// <summary>Formats an ID for paths, buckets and logs: hexadecimal without leading zeros.</summary>
     public static string ToText(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
 
-    // Not for security: the same ids as etcd's is the point.
+    // SHA-1 is used only to match etcd's IDs, not for security.
     private static ulong FirstBytes(byte[] text)
     {
 #pragma warning disable CA5350 // SHA-1 is what etcd uses

@@ -3,18 +3,19 @@ using System.Text.Json;
 
 namespace Kv.Store;
 
-/// <summary>A member as etcd writes it into the page file and into changes of the membership:
-/// <code>{"id":1,"peerURLs":["http://a:2380"],"isLearner":true,"name":"a","clientURLs":["http://a:2379"]}</code>
-/// What is empty is left out, but for the peer URLs.</summary>
+/// <summary>etcd's JSON format for a member, used in the database file and in membership changes:
+/// <code>{"id":1,"peerURLs":["http://a:2380"],"isLearner":true,"name":"a",
+///  "clientURLs":["http://a:2379"]}</code>
+/// Empty fields are omitted, except for the peer URLs.</summary>
 public static class MemberJson
 {
-    // Go does not escape what this one leaves alone, save for the marks of HTML, which no URL here has.
+    // This matches Go's escaping, except for HTML characters, which do not occur in these URLs.
     private static readonly JsonWriterOptions Style = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    // Ours alone. etcd ignores fields that it does not know.
+    // A kv-node extension. etcd ignores unknown fields.
     private const string LearnersMaxName = "learnersMax";
 
-    // Each segment of an API v2 key takes two levels in a .snap file. Go reads as many.
+    // Go's JSON depth limit. Each path segment of a v2 key takes two levels in a .snap file.
     private const int DepthMax = 10_000;
 
     public static byte[] Encode(ClusterMember member) => Write(writer =>
@@ -24,8 +25,8 @@ public static class MemberJson
         writer.WriteEndObject();
     });
 
-    /// <summary>The context of a change that adds a learner to a cluster which may have more than one at a time. The
-    /// limit of the proposing member travels with the entry, so that every member applies the same one.</summary>
+    /// <summary>Encodes the context for adding a learner when more than one is allowed. The entry carries the
+    /// proposer's limit, so that every member applies the same one.</summary>
     public static byte[] EncodeLearner(ClusterMember member, int learnersMax) => Write(writer =>
     {
         writer.WriteStartObject();
@@ -44,7 +45,7 @@ public static class MemberJson
         writer.WriteEndObject();
     });
 
-    /// <summary>What the member says of itself.</summary>
+    /// <summary>Encodes the attributes that a member publishes: its name and client URLs.</summary>
     public static byte[] EncodeAttributes(ClusterMember member) => Write(writer =>
     {
         writer.WriteStartObject();
@@ -54,7 +55,7 @@ public static class MemberJson
         writer.WriteEndObject();
     });
 
-    /// <summary>What Raft's membership says of it.</summary>
+    /// <summary>Encodes a member's peer URLs and learner flag.</summary>
     public static byte[] EncodeRaftAttributes(ClusterMember member) => Write(writer =>
     {
         writer.WriteStartObject();
@@ -64,8 +65,8 @@ public static class MemberJson
         writer.WriteEndObject();
     });
 
-    /// <summary>Reads a member, or the context of a change.</summary>
-    /// <exception cref="JsonException">It is no such JSON.</exception>
+    /// <summary>Parses a member, or the context of a membership change.</summary>
+    /// <exception cref="JsonException">The JSON is invalid.</exception>
     public static ClusterMember Decode(ReadOnlySpan<byte> json, out bool isPromotion)
     {
         bool promotes = false;
@@ -78,14 +79,14 @@ public static class MemberJson
         return member;
     }
 
-    /// <summary>The limit that <see cref="EncodeLearner"/> wrote; 0 if there is none.</summary>
-    /// <exception cref="JsonException">It is no such JSON.</exception>
+    /// <summary>Returns the limit that <see cref="EncodeLearner"/> wrote, or 0 if there is none.</summary>
+    /// <exception cref="JsonException">The JSON is invalid.</exception>
     public static int ReadLearnersMax(ReadOnlySpan<byte> json) =>
         Read(json, static root => TryGet(root, LearnersMaxName, out JsonElement max) ? max.GetInt32() : 0);
 
-    /// <summary>Reads one object, of which nothing is left over.</summary>
-    /// <exception cref="JsonException">It is no JSON, or not of the kinds that <paramref name="read"/> takes it
-    /// for.</exception>
+    /// <summary>Parses exactly one JSON value.</summary>
+    /// <exception cref="JsonException">The JSON is invalid, or does not have the types that <paramref name="read"/>
+    /// expects.</exception>
     public static T Read<T>(ReadOnlySpan<byte> json, Func<JsonElement, T> read)
     {
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = DepthMax });
@@ -97,12 +98,12 @@ public static class MemberJson
         }
         catch (Exception fault) when (fault is InvalidOperationException or FormatException)
         {
-            // Of another kind, a number out of range, text that is no UTF-8.
+            // A value has the wrong type, is out of range or is not valid UTF-8.
             throw new JsonException(fault.Message, fault);
         }
     }
 
-    /// <summary>Null is as good as absent, as in Go.</summary>
+    /// <summary>Treats a null property as missing, as Go does.</summary>
     public static bool TryGet(JsonElement root, string name, out JsonElement value) =>
         root.TryGetProperty(name, out value) && value.ValueKind != JsonValueKind.Null;
 

@@ -1,9 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>The membership at one index of the log: the members, the ids that were removed, and the version that the
-/// cluster agreed on. Immutable: a change makes a new list.</summary>
-/// <param name="Members">In the order of ids.</param>
-/// <param name="Version">As <c>3.5.0</c>; empty until the first leader has set it.</param>
+/// <summary>The members, removed IDs and cluster version at one log index. Immutable.</summary>
+/// <param name="Members">The members, sorted by ID.</param>
+/// <param name="Version">The cluster version, such as <c>3.5.0</c>. Empty until the first leader sets it.</param>
 /// <param name="Downgrade">The target version of a downgrade in progress; null if there is none.</param>
 public sealed record MemberList(
     IReadOnlyList<ClusterMember> Members, IReadOnlySet<ulong> Removed, string Version, string? Downgrade)

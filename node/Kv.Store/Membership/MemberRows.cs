@@ -4,21 +4,21 @@ using System.Text.Json;
 
 namespace Kv.Store;
 
-/// <summary>Reads the rows that say who is in the cluster, in the buckets of etcd:
+/// <summary>Reads the membership from etcd's buckets:
 /// <code>
 /// members          3a61c40baf4c086e    a member: see MemberJson
 /// members_removed  3a61c40baf4c086e    removed
 /// cluster          clusterVersion      3.5.0
 ///                  downgrade           {"target-version":"3.5.0","enabled":true}
 /// </code>
-/// Each throws <see cref="Kv.Storage.CorruptDataException"/> for a row that cannot be such.</summary>
+/// An invalid row causes a <see cref="Kv.Storage.CorruptDataException"/>.</summary>
 internal static class MemberRows
 {
     public static ReadOnlySpan<byte> VersionKey => "clusterVersion"u8;
 
     public static ReadOnlySpan<byte> DowngradeKey => "downgrade"u8;
 
-    /// <summary>All members, in the order of ids.</summary>
+    /// <summary>Returns all members, sorted by ID.</summary>
     public static ClusterMember[] ReadMembers(IBucketReader from)
     {
         var members = new List<ClusterMember>();
@@ -40,7 +40,7 @@ internal static class MemberRows
         return removed;
     }
 
-    /// <summary>Empty if none was set yet.</summary>
+    /// <summary>Returns the cluster version, or an empty string if it is not set yet.</summary>
     public static string ReadVersion(IBucketReader from)
     {
         if (!from.TryGet(StoreBucket.Cluster, VersionKey, out byte[] stored))
@@ -51,7 +51,7 @@ internal static class MemberRows
             : throw from.Damage(StoreBucket.Cluster, VersionKey, $"\"{version}\" is not a valid version");
     }
 
-    /// <summary>The version that a downgrade leads to; null if none is under way.</summary>
+    /// <summary>Returns the target version of the downgrade in progress, or null.</summary>
     public static string? ReadDowngrade(IBucketReader from)
     {
         if (!from.TryGet(StoreBucket.Cluster, DowngradeKey, out byte[] stored))
@@ -74,7 +74,7 @@ internal static class MemberRows
 
     public static byte[] KeyOf(ulong id) => Encoding.ASCII.GetBytes(MemberIds.ToText(id));
 
-    /// <summary>Whether a cluster can have agreed on this: three numbers, as <c>3.5.0</c>.</summary>
+    /// <summary>Whether the text is a valid cluster version: three numbers, such as <c>3.5.0</c>.</summary>
     public static bool IsVersion(string text) =>
         System.Version.TryParse(text, out Version? version) && version is { Build: >= 0, Revision: < 0 };
 

@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-/// <summary>Says in words how a stored membership differs from the true one, for the log.</summary>
+/// <summary>Describes how a stored membership differs from the correct one, for log messages.</summary>
 internal static class MembershipDifferences
 {
     public static IEnumerable<string> Describe(MemberList stored, MemberList truth)

@@ -3,28 +3,27 @@ using Membershippb;
 
 namespace Kv.Store;
 
-/// <summary>Applies entries of the log to a membership in memory, without a store: how a start finds out who was in the
-/// cluster at the last applied entry, and which keys of API v2 there are.</summary>
-/// <param name="stored">The membership in the page file that contains these entries.</param>
+/// <summary>Replays log entries on an in-memory membership. Startup uses it to find the membership at the applied index
+/// and to detect v2 keys.</summary>
+/// <param name="stored">The membership in the database file to which these entries were already applied.</param>
 public sealed class MembershipReplay(MemberList start, V2Keys keys, MemberList stored)
 {
     public MemberList Members { get; private set; } = start;
 
     public V2Keys Keys => keys;
 
-    /// <summary>Applies a change of the membership.</summary>
     public KvError Apply(MemberChange change, ulong id, ReadOnlySpan<byte> context)
     {
         KvError error = MembershipRules.Apply(Members, change, id, context, out MemberList next);
 
-        // The page file shows whether the program that applied this entry had a higher limit.
+        // If the database file has the learner, the entry was originally applied with a higher learner limit.
         bool wasAccepted = error == KvError.TooManyLearners && stored.Find(id) is not null;
         Members = wasAccepted ? next.With(SurplusLearners.Find(next, id)!) : next;
         return wasAccepted ? KvError.None : error;
     }
 
-    /// <summary>Applies a request. Most concern neither members nor API v2, and are only looked at.</summary>
-    /// <param name="isApplied">Whether the members are to be changed too.</param>
+    /// <summary>Applies a request if it affects the membership or v2 keys.</summary>
+    /// <param name="isApplied">Whether to update the membership too. If false, only v2 keys are tracked.</param>
     public void Apply(ReadOnlySpan<byte> entry, bool isApplied)
     {
         if (entry.IsEmpty)

@@ -1,20 +1,19 @@
 namespace Kv.Store;
 
-/// <summary>Decides what a committed change makes of the membership.
-/// <para>The rule: every member has to come to the same result, or they count different quorums and two halves of a
-/// cluster acknowledge writes that contradict each other. So the result depends on two things only, the membership
-/// before the entry and the entry itself. Flags, the clock, connections and the health of the cluster are checked
-/// before a change is proposed (<c>Reconfiguration</c> in Kv.Server), never here.</para>
-/// <para>Some checks remain, and they follow that rule. etcd proposes changes without them, and each of its members
-/// refuses an unfit change when it applies the entry; a member that accepted it would disagree with them. Two changes
-/// that were proposed at the same time need them too.</para></summary>
+/// <summary>Computes the effect of a committed membership change.
+/// <para>Every member must get the same result. Otherwise they would use different quorums, and two halves of the
+/// cluster could acknowledge conflicting writes. So the result depends only on the previous membership and the entry.
+/// Checks of flags, time, connections or health run before the proposal (<c>Reconfiguration</c> in Kv.Server).</para>
+/// <para>The deterministic checks here are still needed. etcd runs them at apply time, so this member must reject the
+/// same changes. They also catch conflicts between concurrent proposals.</para></summary>
 public static class MembershipRules
 {
-    // The limit that members of etcd apply when they apply an entry, unless their flag --max-learners says otherwise.
+    // The default of etcd's --max-learners, which etcd enforces at apply time.
     private const int EtcdLearnersMax = 1;
 
-    /// <summary>Applies a change. If it does not fit, the members stay as they are and the error says why.</summary>
-    /// <param name="context">etcd's JSON of the member; see <see cref="MemberJson"/>.</param>
+    /// <summary>Applies a change. If it is invalid, the members stay unchanged and the error gives the reason.
+    /// </summary>
+    /// <param name="context">The member in etcd's JSON format; see <see cref="MemberJson"/>.</param>
     public static KvError Apply(
         MemberList list, MemberChange change, ulong id, ReadOnlySpan<byte> context, out MemberList next)
     {
@@ -40,7 +39,7 @@ public static class MembershipRules
         return KvError.None;
     }
 
-    /// <summary>Whether a change fits the membership. Also asked before a change is proposed.</summary>
+    /// <summary>Validates a change against a membership. Also used before a change is proposed.</summary>
     public static KvError Check(MemberList list, MemberChange change, ulong id, ReadOnlySpan<byte> context)
     {
         if (list.Removed.Contains(id))

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>The hashes that the last compactions computed in passing, by which members can still be compared when one
-/// has compacted and another not yet. In memory only, as in etcd.</summary>
+/// <summary>The hashes computed during recent compactions. They let members be compared when only some of them have
+/// compacted. They are kept only in memory, as in etcd.</summary>
 internal sealed class CompactionHashes
 {
     private const int KeptMax = 10;

@@ -1,5 +1,5 @@
 namespace Kv.Store;
 
-/// <summary>A compaction that has been decided and is durable as such. <paramref name="Previous"/> is the one before
-/// it; its hash is only worth keeping if that one was finished.</summary>
+/// <summary>A compaction that has been durably scheduled. <paramref name="Previous"/> is the revision of the previous
+/// compaction. The job's hash is kept only if that compaction finished.</summary>
 internal sealed record CompactionJob(long Revision, long Previous, bool KeepsHash, Action? Finished);

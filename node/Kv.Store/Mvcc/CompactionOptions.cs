@@ -5,7 +5,8 @@ public sealed record CompactionOptions
 {
     public static CompactionOptions Default { get; } = new();
 
-    /// <summary>Rows that one step looks at, about; between steps others get their turn. etcd's default.</summary>
+    /// <summary>The approximate number of rows per step. Other work can run between steps. The default is etcd's.
+    /// </summary>
     public int StepRows { get; init; } = 1000;
 
     public ICompactionObserver? Observer { get; init; }

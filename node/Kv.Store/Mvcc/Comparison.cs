@@ -1,8 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>Evaluates the comparisons of a transaction. A key that does not exist has version, revisions and lease 0;
-/// it has no value, so nothing said about that holds. Of a range all keys must satisfy what is said, and one without
-/// keys counts as one missing key.</summary>
+/// <summary>Evaluates a transaction's comparisons. A missing key has version, revisions and lease 0, and fails every
+/// value comparison. For a range, every key must satisfy the comparison; an empty range counts as one missing key.
+/// </summary>
 internal readonly ref struct Comparison(KeySpace space, in ReadPoint point)
 {
     private const int StepLeaves = 4;
@@ -27,7 +27,7 @@ internal readonly ref struct Comparison(KeySpace space, in ReadPoint point)
     private static bool HoldsForMissing(in CompareView compare) =>
         compare.Target != CompareTarget.Value && Satisfies(compare.Result, 0L.CompareTo(compare.Number));
 
-    // Targets that are unknown compare as equal, results that are unknown hold: so does etcd.
+    // As in etcd, an unknown target compares as equal, and an unknown operator is always true.
     private static bool Satisfies(CompareResult result, int order) => result switch
     {
         CompareResult.Equal => order == 0,

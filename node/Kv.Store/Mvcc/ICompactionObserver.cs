@@ -1,21 +1,20 @@
 namespace Kv.Store;
 
-/// <summary>Is told how compactions get on, for metrics and log lines, on the compaction lane; must not
-/// block.</summary>
+/// <summary>Observes compactions for metrics and logs. It runs on the compaction thread and must not block.</summary>
 public interface ICompactionObserver
 {
     void OnStarting(long revision);
 
-    /// <summary>The index has forgotten what is given up; the rows follow.</summary>
+    /// <summary>Called after the key index has been compacted, before the rows are deleted.</summary>
     void OnIndexCompacted();
 
-    /// <summary>A step of looking at rows is about to begin.</summary>
+    /// <summary>Called before each step of the row scan.</summary>
     void OnStepping();
 
     void OnStepped();
 
-    /// <summary>All of it is gone from the page file.</summary>
-    /// <param name="rows">How many rows were deleted.</param>
-    /// <param name="hash">Of what was there before; 0 if it was not computed.</param>
+    /// <summary>Called when all compacted rows have been deleted from the database file.</summary>
+    /// <param name="rows">The number of rows deleted.</param>
+    /// <param name="hash">The hash of the rows before the compaction; 0 if it was not computed.</param>
     void OnFinished(long revision, long rows, uint hash);
 }

@@ -1,16 +1,14 @@
 namespace Kv.Store;
 
-/// <summary>What the parts of the MVCC store share: the index, the backend, and from which revision to which can be
-/// read.
-/// <para>Why readers and the apply lane agree. The gate is held for the time of a look into the index, never while
-/// pages are touched. Inside it a reader learns the current revision R and takes the backend's newest view. Rows are
-/// appended before their revision becomes current, so the view has all rows up to R, in its last batch or before; what
-/// is appended later has revisions above R and is passed over in the index. Once a compaction is decided, inside the
-/// gate, no read below it begins; and it forgets nothing before all reads that had begun are over (<see
-/// cref="Epochs"/>). It deletes rows from pages last, and views that are held do not lose theirs.</para>
-/// <para>A snapshot from the leader brings another index and another file. Both change in one visit to the gate
-/// (<see cref="Replace"/>): who learns of index and view in one visit has two that belong together, and keeps to
-/// them.</para></summary>
+/// <summary>The shared state of the MVCC store: the key index, the backend and the range of readable revisions.
+/// <para>The index lock (Gate) is held only for index operations, never while pages are read. Under the lock, a reader
+/// gets the current revision R and the backend's newest view. Rows are appended before their revision becomes current,
+/// so the view has all rows up to R. Index lookups ignore later revisions.</para>
+/// <para>A compaction sets its revision under the lock, which rejects new reads below it. It then waits for earlier
+/// reads (<see cref="Epochs"/>), compacts the index and finally deletes the rows. Views that are already held keep
+/// their rows.</para>
+/// <para>A snapshot replaces the index and the file together under the lock (<see cref="Replace"/>). A reader must get
+/// both in one critical section and keep using that pair.</para></summary>
 internal sealed class KeySpace(Backend backend)
 {
     private long _current = 1;
@@ -18,22 +16,22 @@ internal sealed class KeySpace(Backend backend)
 
     public Backend Backend => backend;
 
-    /// <summary>Changes inside the gate.</summary>
+    /// <summary>The key index. Modified or replaced only under the index lock.</summary>
     public KeyIndex Index { get; private set; } = new();
 
     public Lock Gate { get; } = new();
 
-    /// <summary>Of the reads that go on in <see cref="Index"/>; changes with it.</summary>
+    /// <summary>Tracks the reads in progress on <see cref="Index"/>, and is replaced with it.</summary>
     public ReadEpochs Epochs { get; private set; } = new();
 
-    /// <summary>The last revision that is applied as a whole.</summary>
+    /// <summary>The latest fully applied revision.</summary>
     public long Current
     {
         get => Volatile.Read(ref _current);
         set => Volatile.Write(ref _current, value);
     }
 
-    /// <summary>The oldest revision that can be read; -1 before the first compaction. Set inside the gate.</summary>
+    /// <summary>The oldest readable revision; -1 before the first compaction. Set under the index lock.</summary>
     public long Compacted
     {
         get => Volatile.Read(ref _compacted);
@@ -43,7 +41,7 @@ internal sealed class KeySpace(Backend backend)
     /// <summary>See <see cref="MvccStore.AnswerBytesMax"/>.</summary>
     public long AnswerBytesMax { get; set; } = MvccStore.AnswerBytesLimit;
 
-    /// <summary>Why nothing can be read at a revision, if so. Inside the gate.</summary>
+    /// <summary>Returns an error if the revision is compacted or in the future. Call under the index lock.</summary>
     public KvError CheckReadable(long revision)
     {
         if (revision > Current)
@@ -51,14 +49,15 @@ internal sealed class KeySpace(Backend backend)
         return revision < Compacted ? KvError.Compacted : KvError.None;
     }
 
-    /// <summary>Begins a read of several steps.</summary>
+    /// <summary>Starts a read that stays consistent across several acquisitions of the index lock.</summary>
     public ReadPoint BeginRead()
     {
         lock (Gate)
             return new ReadPoint(backend.Hold(), Index, Current, Compacted, Epochs, Epochs.Enter());
     }
 
-    /// <summary>The present for the apply lane, beside which nothing changes: no read that has to end.</summary>
+    /// <summary>Returns the current state for a read on the apply thread. No write can run concurrently, so the read is
+    /// not tracked and need not be ended.</summary>
     public ReadPoint ReadHere(StoreView view) => new(view, Index, Current, Compacted, Epochs, Epoch: 0);
 
     public static void EndRead(in ReadPoint point)
@@ -67,7 +66,8 @@ internal sealed class KeySpace(Backend backend)
         Backend.Release(point.View);
     }
 
-    /// <summary>Takes in the keys that the backend's file holds. Inside the gate, unless nobody reads yet.</summary>
+    /// <summary>Installs the index and revisions loaded from the database file. Requires the index lock, except at
+    /// startup.</summary>
     public void Take(RestoredKeys keys)
     {
         Index = keys.Index;
@@ -76,7 +76,7 @@ internal sealed class KeySpace(Backend backend)
         Compacted = keys.Compacted;
     }
 
-    /// <summary>Puts another store in the place of this one, all at once; returns the old one's view.</summary>
+    /// <summary>Atomically switches to another store, and returns the old store's view.</summary>
     public StoreView Replace(OpenedStore next, RestoredKeys keys)
     {
         lock (Gate)

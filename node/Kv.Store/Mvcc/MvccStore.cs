@@ -5,13 +5,13 @@ using Kv.Store.Watching;
 
 namespace Kv.Store;
 
-/// <summary>The keys with all their revisions since the last compaction. Requests and answers are encoded protobuf
-/// messages, read and written in place; requests that came through the log passed <see cref="RequestChecks"/> before.
-/// <para>The apply lane writes, in the order of the log; any number of threads read beside it, each at one moment:
-/// <see cref="KeySpace"/> has the reasons why that works.</para></summary>
+/// <summary>The multi-version key-value store. Requests and responses are encoded protobuf messages that are read and
+/// written in place. Requests from the log have already passed <see cref="RequestChecks"/>.
+/// <para>The apply thread writes in log order, while any number of threads read consistent revisions.
+/// <see cref="KeySpace"/> explains the synchronization.</para></summary>
 public sealed class MvccStore : IHistory
 {
-    /// <summary>What fits into one array, with what goes around an answer.</summary>
+    /// <summary>The maximum array size, minus room for a response's framing.</summary>
     internal const long AnswerBytesLimit = int.MaxValue - (64 << 10);
 
     private readonly KeySpace _space;
@@ -37,16 +37,16 @@ public sealed class MvccStore : IHistory
         _readRuns = new ReplyPool<TxnRun>(() => new TxnRun(_space, leases));
     }
 
-    /// <summary>Who is told of changes; set before the first one is made.</summary>
+    /// <summary>Receives all changes. Must be set before the first write.</summary>
     public IChangeSink? Changes
     {
         get => _writer.Sink;
         set => _writer.Sink = value;
     }
 
-    /// <summary>How large the answer to a deletion or a transaction may be, which takes shape in memory. Beyond that
-    /// the caller gets <see cref="KvError.AnswerTooLarge"/>, while all that was to be changed is: what an entry does
-    /// must not depend on who waits for it, and with how much memory. Set before the first request.</summary>
+    /// <summary>The maximum size of a delete or transaction response, which is built in memory. A larger response
+    /// becomes <see cref="KvError.AnswerTooLarge"/>, but the changes are still applied, because an entry must have the
+    /// same effect on every member. Set before the first request.</summary>
     public long AnswerBytesMax
     {
         get => _space.AnswerBytesMax;
@@ -55,19 +55,19 @@ public sealed class MvccStore : IHistory
 
     public StoreCounts Counts => _writer.Counts;
 
-    /// <summary>The last revision that is applied. Any thread.</summary>
+    /// <summary>The latest applied revision. Thread-safe.</summary>
     public long CurrentRevision => _space.Current;
 
-    /// <summary>The oldest revision that can be read; -1 before the first compaction. Any thread.</summary>
+    /// <summary>The oldest readable revision; -1 before the first compaction. Thread-safe.</summary>
     public long CompactRevision => _space.Compacted;
 
-    /// <summary>Whether all compactions that were decided are finished. Any thread.</summary>
+    /// <summary>Whether all scheduled compactions have finished. Thread-safe.</summary>
     public bool IsCompactionIdle => _compactor.IsIdle;
 
-    /// <summary>The hashes that the last compactions computed in passing, oldest first. Any thread.</summary>
+    /// <summary>The hashes computed during recent compactions, oldest first. Thread-safe.</summary>
     public IReadOnlyList<KeyValueHash> CompactionHashes => _compactor.Hashes.ToArray();
 
-    /// <summary>Keys that exist. Any thread.</summary>
+    /// <summary>The number of live keys. Thread-safe.</summary>
     public long KeyCount
     {
         get
@@ -77,8 +77,8 @@ public sealed class MvccStore : IHistory
         }
     }
 
-    /// <summary>Takes in what the backend holds, and goes on with a compaction that was not finished. Leases must be
-    /// loaded before, as keys are attached to them here.</summary>
+    /// <summary>Loads the keys from the backend and resumes any unfinished compaction. Leases must be loaded first,
+    /// because this attaches keys to them.</summary>
     public static MvccStore Open(
         Backend backend,
         ILeaseAttachments leases,
@@ -100,7 +100,7 @@ public sealed class MvccStore : IHistory
         }
     }
 
-    /// <summary>Applies an encoded <c>PutRequest</c>. The apply lane's.</summary>
+    /// <summary>Applies an encoded <c>PutRequest</c>. Call on the apply thread.</summary>
     public KvError Put(ReadOnlySpan<byte> request, in ReplyHeader header, IBufferWriter<byte>? reply)
     {
         RequireReadable(PutRequestView.TryRead(request, out PutRequestView put));
@@ -129,7 +129,7 @@ public sealed class MvccStore : IHistory
         return KvError.None;
     }
 
-    /// <summary>Applies an encoded <c>DeleteRangeRequest</c>. The apply lane's.</summary>
+    /// <summary>Applies an encoded <c>DeleteRangeRequest</c>. Call on the apply thread.</summary>
     public KvError DeleteRange(ReadOnlySpan<byte> request, in ReplyHeader header, IBufferWriter<byte>? reply)
     {
         RequireReadable(DeleteRangeRequestView.TryRead(request, out DeleteRangeRequestView deletion));
@@ -142,16 +142,15 @@ public sealed class MvccStore : IHistory
         return reply is null ? KvError.None : ReplyDeleted(reply, header, revision, deleted);
     }
 
-    /// <summary>Applies an encoded <c>TxnRequest</c>. Without <paramref name="reply"/>, what it only reads is left out.
-    /// The apply lane's.</summary>
+    /// <summary>Applies an encoded <c>TxnRequest</c>. If <paramref name="reply"/> is null, its range operations are
+    /// skipped. Call on the apply thread.</summary>
     public KvError Txn(ReadOnlySpan<byte> request, in ReplyHeader header, IBufferWriter<byte>? reply)
     {
         RequireReadable(new TxnRequestView(request).TryCount(out _, out _, out _));
         return _txn.Write(request, _writer, header, reply);
     }
 
-    /// <summary>Deletes keys, given in their order, as one request; returns how many existed. The apply
-    /// lane's.</summary>
+    /// <summary>Deletes sorted keys in one revision and returns how many existed. Call on the apply thread.</summary>
     public int DeleteKeys(IEnumerable<byte[]> sortedKeys)
     {
         _writer.Begin();
@@ -162,8 +161,8 @@ public sealed class MvccStore : IHistory
         return deleted;
     }
 
-    /// <summary>Decides that nothing below a revision can be read any more. The rest is done in the background, at the
-    /// end of which <paramref name="finished"/> is called on the compaction lane. The apply lane's.</summary>
+    /// <summary>Makes older revisions unreadable immediately and deletes them in the background.
+    /// <paramref name="finished"/> then runs on the compaction thread. Call on the apply thread.</summary>
     public KvError Compact(long revision, Action? finished = null)
     {
         long previous = _space.Compacted;
@@ -185,8 +184,8 @@ public sealed class MvccStore : IHistory
         return KvError.None;
     }
 
-    /// <summary>Answers an encoded <c>RangeRequest</c> that passed <see cref="RequestChecks.Range"/>. Any thread; the
-    /// reply is to be disposed.</summary>
+    /// <summary>Executes an encoded <c>RangeRequest</c> that passed <see cref="RequestChecks.Range"/>. The caller must
+    /// dispose the reply. Thread-safe.</summary>
     public RangeReply Range(ReadOnlySpan<byte> request, in ReplyHeader header)
     {
         var reply = RangeReply.Rent();
@@ -210,8 +209,8 @@ public sealed class MvccStore : IHistory
         }
     }
 
-    /// <summary>Answers an encoded <c>TxnRequest</c> that only reads (<see cref="RequestChecks.IsReadOnly"/>), at one
-    /// moment; <paramref name="ranges"/> is how many reads that took, comparisons included. Any thread.</summary>
+    /// <summary>Executes an encoded read-only <c>TxnRequest</c> (<see cref="RequestChecks.IsReadOnly"/>) at one
+    /// revision. <paramref name="ranges"/> is the number of reads, including comparisons. Thread-safe.</summary>
     public KvError ReadTxn(
         ReadOnlySpan<byte> request, in ReplyHeader header, IBufferWriter<byte> reply, out int ranges)
     {
@@ -230,13 +229,13 @@ public sealed class MvccStore : IHistory
         }
     }
 
-    /// <summary>Begins the answer to an encoded <c>RangeRequest</c> that passed
-    /// <see cref="RequestChecks.RangeStream"/>, message by message. Any thread.</summary>
+    /// <summary>Starts a streamed response to an encoded <c>RangeRequest</c> that passed
+    /// <see cref="RequestChecks.RangeStream"/>. Thread-safe.</summary>
     public RangeStream OpenStream(ReadOnlySpan<byte> request, int messageBytes) =>
         new(_space, request, messageBytes);
 
-    /// <summary>The hash of the keys at a revision, 0 for the current one. Any thread; reads all there is, so not one
-    /// that others wait for.</summary>
+    /// <summary>Computes the hash of the keys at a revision (0 means current). Thread-safe, but it reads the whole
+    /// store, so do not call it on a latency-sensitive thread.</summary>
     public KvError HashKv(long revision, out KeyValueHash hash)
     {
         if (_compactor.Hashes.TryGet(revision, out hash))
@@ -257,10 +256,10 @@ public sealed class MvccStore : IHistory
         }
     }
 
-    /// <summary>Gives <paramref name="sink"/> the changes from <paramref name="fromRevision"/> on that it wants, in
-    /// order and whole revisions only: at least one, at most <paramref name="revisionsMax"/>, and no further one once
-    /// <paramref name="bytesMax"/> have been given. Returns the revision to go on from. Of what is compacted, some may
-    /// be missing. Any thread.</summary>
+    /// <summary>Passes changes to <paramref name="sink"/> in order, starting at <paramref name="fromRevision"/>, and
+    /// returns the next revision to read. It reads whole revisions, at least one, until it reaches
+    /// <paramref name="revisionsMax"/> or <paramref name="bytesMax"/>. Compacted changes may be missing. Thread-safe.
+    /// </summary>
     public long ReadChanges(long fromRevision, int revisionsMax, int bytesMax, IHistorySink sink)
     {
         StoreView view;
@@ -281,8 +280,8 @@ public sealed class MvccStore : IHistory
         }
     }
 
-    /// <summary>The encoded KeyValue that a key had at a revision; false also if that cannot be read. Any
-    /// thread.</summary>
+    /// <summary>Gets a key's encoded KeyValue at a revision. Returns false if the key did not exist or the revision is
+    /// not readable. Thread-safe.</summary>
     public bool TryGetAt(ReadOnlySpan<byte> key, long revision, out ReadOnlyMemory<byte> keyValue)
     {
         keyValue = default;
@@ -306,9 +305,9 @@ public sealed class MvccStore : IHistory
         }
     }
 
-    /// <summary>Puts another store's keys in the place of all there are. Reads go on meanwhile: of the old keys while
-    /// the new ones are taken in, and to their end if they had begun. The leases must be the new store's already. The
-    /// apply lane's, between entries.</summary>
+    /// <summary>Replaces all keys with those of another store. Reads use the old keys until the new index is ready, and
+    /// reads in progress finish on the old keys. Leases must be restored first. Call on the apply thread, between
+    /// entries.</summary>
     internal void Restore(OpenedStore next)
     {
         RestoredKeys keys = StoreRestore.Run(next, next.View, _leases);
@@ -374,7 +373,7 @@ public sealed class MvccStore : IHistory
         }
         finally
         {
-            // A read that never ended would keep every later compaction waiting.
+            // Always end the read, or it would block all later compactions.
             point.LeaveIndex();
         }
     }

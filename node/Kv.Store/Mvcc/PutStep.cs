@@ -1,13 +1,13 @@
 namespace Kv.Store;
 
-/// <summary>One put, by itself or within a transaction, once nothing speaks against it.</summary>
+/// <summary>Executes one validated put, on its own or in a transaction.</summary>
 internal static class PutStep
 {
-    /// <summary>Whether something of what the key has now goes into what it will have, or into the answer.</summary>
+    /// <summary>Whether the put needs the key's current KeyValue, for prev_kv, ignore_value or ignore_lease.</summary>
     public static bool NeedsPrevious(in PutRequestView put) => put.WantsPrevious || put.KeepsValue || put.KeepsLease;
 
-    /// <summary>Puts, and returns the encoded KeyValue that the key had if that is wanted and it had one; good while
-    /// the view is held, which may be missing if <see cref="NeedsPrevious"/> says so.</summary>
+    /// <summary>Executes the put. Returns the previous KeyValue if it was requested and exists; it is valid while the
+    /// view is held. The view may be null if <see cref="NeedsPrevious"/> is false.</summary>
     public static ReadOnlySpan<byte> Run(KeySpace space, StoreView? view, StoreWriter writer, in PutRequestView put)
     {
         if (view is null || !NeedsPrevious(put))

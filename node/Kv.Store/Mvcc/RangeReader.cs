@@ -2,18 +2,18 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>Answers ranges at a revision. The index is looked through in short steps, inside the gate; rows are fetched
-/// between them, outside, as a page may have to come from the disk. What has order or filters is chosen by what the
-/// index knows, so only rows that are part of the answer are fetched (but for an order by value).</summary>
+/// <summary>Executes range requests. It scans the index in short steps under the index lock, and fetches rows outside
+/// the lock because that may read from disk. Sorting and filtering use the index, so only the returned rows are
+/// fetched, except when sorting by value.</summary>
 internal ref struct RangeReader
 {
-    // A few thousand comparisons and copies: well below 100 us, the longest that the gate may be held.
+    // A step does a few thousand comparisons and copies, which holds the index lock for well under its limit of 100 µs.
     private const int StepSlots = 512;
 
     // A list that grew larger than this is not kept for the thread's next read.
     private const int StatesKeptMax = 16 << 10;
 
-    // What the index said, kept per thread from read to read.
+    // A per-thread buffer for index results, reused across reads.
     [ThreadStatic]
     private static List<KeyState>? _statesOfThread;
 
@@ -40,8 +40,8 @@ internal ref struct RangeReader
         _states.Clear();
     }
 
-    /// <summary>The one key of a request without range end. The whole of it is one visit to the gate, so it needs no
-    /// <see cref="ReadPoint"/>.</summary>
+    /// <summary>Reads a single key. It takes the index lock only once, so it needs no <see cref="ReadPoint"/>.
+    /// </summary>
     public static void ReadOne(KeySpace space, in RangeRequestView request, RangeReply reply)
     {
         bool isThere;
@@ -79,7 +79,7 @@ internal ref struct RangeReader
             reader.ReadInOrder(counts: true);
     }
 
-    /// <summary>Reads up to the limit, in the order of keys, without counting what lies behind.</summary>
+    /// <summary>Reads keys in order up to the limit, without counting the rest of the range.</summary>
     public static void ReadSome(
         KeySpace space, in ReadPoint point, long at, in RangeRequestView request, RangeReply reply)
     {
@@ -109,10 +109,10 @@ internal ref struct RangeReader
             reply.Slices.Add(Fetch(point.View, key, request, reply));
     }
 
-    // Ascending by key is the order of the index; asking for it changes nothing.
+    // Ascending key order is the index's own order, so it does not count as sorting.
     private readonly bool IsChoosy => _request.IsSorted || _request.HasFilter;
 
-    // As in etcd, an order other than by key without a direction sorts only as many keys as the limit lets through.
+    // As in etcd, if a request has a sort target but no sort order, only the first limit + 1 keys are sorted.
     private readonly long CollectMax =>
         _request.Limit > 0 && _request.Order == SortOrder.None && !_request.HasFilter
             ? Math.Min(_request.Limit, int.MaxValue) + 1
@@ -127,7 +127,8 @@ internal ref struct RangeReader
             (request.MinCreateRevision == 0 || state.Created >= request.MinCreateRevision);
     }
 
-    // Without values, the answer is made from what the index knows, which is all but the lease; as in etcd.
+    // As in etcd, a keys-only response has only the fields in the index, so it omits the lease unless it is sorted by
+    // value.
     private static ValueSlice Fetch(
         StoreView view, in KeyState state, in RangeRequestView request, RangeReply reply)
     {
@@ -200,7 +201,7 @@ internal ref struct RangeReader
         scan.Dispose();
     }
 
-    // Counts all keys it passes, and notes (or, without values, at once makes) up to `wanted` of them.
+    // Counts every key that it visits and collects up to `wanted` of them. Keys-only results are encoded immediately.
     private readonly void Step(ref IndexScan scan, long wanted)
     {
         int budget = StepSlots;
@@ -301,7 +302,7 @@ internal ref struct RangeReader
         }, target);
     }
 
-    // Keys that are alike in what is sorted by stay in their order, so that every member gives one answer.
+    // The sort is stable, so that all members return the same order.
     private readonly void Reorder(Func<StoreView, KeyState, SortTarget, Ranked> rank, SortTarget target)
     {
         StoreView view = _view;

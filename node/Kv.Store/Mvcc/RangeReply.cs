@@ -2,11 +2,11 @@ using System.Buffers;
 
 namespace Kv.Store;
 
-/// <summary>The answer to a range, as places where encoded KeyValues lie: in the mapped page file, in batches not yet
-/// in it, or (for answers without values) in memory of its own. <see cref="CopyTo"/> makes the <c>RangeResponse</c> of
-/// it piece by piece, so an answer of any size takes 16 bytes per key and the caller's buffer. Until it is disposed
-/// it keeps the pages it needs from being used again. For one thread at a time; pooled, so not to be touched once
-/// disposed.</summary>
+/// <summary>A range response, held as references to encoded KeyValues in the mapped file, in uncommitted batches or
+/// (for keys-only responses) in its own memory. <see cref="CopyTo"/> encodes the <c>RangeResponse</c> in chunks, so a
+/// response needs only 16 bytes per key plus the caller's buffer.
+///
+/// It pins its pages until it is disposed. It is pooled, so it must not be used afterwards. Not thread-safe.</summary>
 public sealed class RangeReply : IDisposable
 {
     private const int KeyValuesField = 2;
@@ -34,32 +34,32 @@ public sealed class RangeReply : IDisposable
     {
     }
 
-    /// <summary>Why there is no answer, if so.</summary>
+    /// <summary>The error, if the request failed.</summary>
     public KvError Error { get; internal set; }
 
     /// <summary>The store's revision when it was read.</summary>
     public long Revision { get; internal set; }
 
-    /// <summary>Keys in the range, whatever the limit and the filters.</summary>
+    /// <summary>The number of keys in the range, ignoring the limit and filters.</summary>
     public long Count { get; internal set; }
 
-    /// <summary>Whether the limit kept back some.</summary>
+    /// <summary>Whether the limit truncated the result.</summary>
     public bool More { get; internal set; }
 
-    /// <summary>Keys in the answer.</summary>
+    /// <summary>The number of keys in the response.</summary>
     public int KeyCount => _slices.Count;
 
     /// <summary>The size of the encoded message.</summary>
     public long EncodedBytes => _headLength + _keyValueBytes + _tailLength;
 
-    /// <summary>Memory that this takes until it is disposed of: a place for each key, and what is stored
-    /// nowhere.</summary>
+    /// <summary>The memory held until disposal: one reference per key, plus any KeyValues built for this response.
+    /// </summary>
     public long HeldBytes => (_slices.Count * PlaceBytes) + (_own is null ? 0 : _keyValueBytes);
 
-    /// <summary>An encoded KeyValue of the answer; good until this is disposed.</summary>
+    /// <summary>Returns an encoded KeyValue, which is valid until the reply is disposed.</summary>
     public ReadOnlySpan<byte> KeyValue(int index) => Read(_slices[index]);
 
-    /// <summary>Encodes the next bytes of the message; 0 once all of it has been given.</summary>
+    /// <summary>Encodes the next chunk of the message and returns its size, or 0 at the end.</summary>
     public int CopyTo(Span<byte> destination)
     {
         int copied = 0;
@@ -74,7 +74,7 @@ public sealed class RangeReply : IDisposable
         return copied;
     }
 
-    /// <summary>Writes what is left of the message; for answers of which the size is known to be modest.</summary>
+    /// <summary>Writes the rest of the message at once. Use only for responses known to be small.</summary>
     public void WriteTo(IBufferWriter<byte> writer)
     {
         while (true)
@@ -116,16 +116,16 @@ public sealed class RangeReply : IDisposable
 
     internal SliceList Slices => _slices;
 
-    /// <summary>Takes over a view that the caller holds.</summary>
+    /// <summary>Takes ownership of the caller's reference to the view.</summary>
     internal void Own(StoreView view) => _view = view;
 
-    /// <summary>Memory for KeyValues that are stored nowhere.</summary>
+    /// <summary>Memory for KeyValues that are built for this response.</summary>
     internal PendingArena OwnArena => _own ??= new PendingArena();
 
     internal ReadOnlySpan<byte> Read(ValueSlice slice) =>
         slice.Batch == ValueSlice.OwnBatch && !slice.IsInPages ? _own!.Span(slice.Place) : _view!.Read(slice);
 
-    /// <summary>Encodes all around the KeyValues, once they are known.</summary>
+    /// <summary>Encodes the fields before and after the KeyValues. Call after all KeyValues have been added.</summary>
     internal void Seal(in ReplyHeader header)
     {
         MeasureKeyValues();
@@ -135,8 +135,8 @@ public sealed class RangeReply : IDisposable
         SealTail();
     }
 
-    /// <summary>The same as a message of a stream, which has the answer in a field of its own. Only the last one has
-    /// header, more and count.</summary>
+    /// <summary>Encodes the surrounding fields for a RangeStream message, which wraps the range response. Only the last
+    /// message has the header, more and count fields.</summary>
     internal void SealForStream(in ReplyHeader header, bool isLast)
     {
         MeasureKeyValues();
@@ -169,7 +169,8 @@ public sealed class RangeReply : IDisposable
         _tailLength = writer.Written;
     }
 
-    // Pieces: 0 is what stands before the KeyValues, then come they, then what stands behind. False if it did not fit.
+    // Piece 0 is the header, then each KeyValue is one piece, and the trailing fields come last. Returns false if the
+    // piece did not fit completely.
     private bool CopyPiece(Span<byte> destination, ref int copied)
     {
         if (_next == 0)
@@ -185,7 +186,7 @@ public sealed class RangeReply : IDisposable
             CopyPart(Read(slice), writer.Written, destination, ref copied);
     }
 
-    // Copies what is left of one part of a piece, which begins at `start` in it.
+    // Copies the uncopied bytes of `part`, which begins at offset `start` of the current piece.
     private bool CopyPart(ReadOnlySpan<byte> part, int start, Span<byte> destination, ref int copied)
     {
         ReadOnlySpan<byte> left = part[(int)Math.Clamp(_offset - start, 0, part.Length)..];

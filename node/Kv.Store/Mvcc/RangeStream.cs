@@ -2,10 +2,11 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Store;
 
-/// <summary>A range answered in several messages, all of one revision. Between them nothing is kept from being
-/// compacted, so a stream may end with <see cref="KvError.Compacted"/>. Messages begin small and grow or shrink with
-/// their bytes. The header, which comes last, tells the store's revision when the first was read: a client watches from
-/// there on, and what was written meanwhile is not in what it has. For one thread at a time.</summary>
+/// <summary>Returns a range at one revision in several messages. Nothing is pinned between messages, so the stream may
+/// fail with <see cref="KvError.Compacted"/>. The number of keys per message starts small and adapts to their size.
+///
+/// The last message's header has the revision at which the stream started, so a client that watches from there misses
+/// no writes. Not thread-safe.</summary>
 public sealed class RangeStream
 {
     private const int FirstKeys = 10;
@@ -33,14 +34,14 @@ public sealed class RangeStream
         _revision = range.Revision;
     }
 
-    /// <summary>Whether the last message has been given.</summary>
+    /// <summary>Whether the last message has been returned.</summary>
     public bool IsDone { get; private set; }
 
     /// <summary>Memory that a sorted stream keeps from its first message on.</summary>
     public long HeldBytes => (_sorted.Array?.LongLength ?? 0) * Unsafe.SizeOf<KeyState>();
 
-    /// <summary>The next message, a <c>RangeStreamResponse</c>; to be disposed. An error in it ends the
-    /// stream.</summary>
+    /// <summary>Returns the next <c>RangeStreamResponse</c>, which the caller must dispose. A reply with an error ends
+    /// the stream.</summary>
     public RangeReply Next(in ReplyHeader header)
     {
         Invariant.Require(!IsDone);
@@ -125,7 +126,7 @@ public sealed class RangeStream
         _sorted = _sorted[count..];
     }
 
-    // What is in the range is known from the first message on, as the revision does not change.
+    // The revision is fixed, so the range needs to be counted only once.
     private void Count(in RangeRequestView range, in ReadPoint point)
     {
         using var counted = RangeReply.Rent();

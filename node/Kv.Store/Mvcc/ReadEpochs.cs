@@ -1,22 +1,22 @@
 namespace Kv.Store;
 
-/// <summary>Tells a compaction when all reads are over that began before it was decided: they may still need what it is
-/// to forget. Reads that begin later cannot ask for it, so there are two counts, of which the old one only ever drains
-/// while the new one comes and goes.</summary>
+/// <summary>Lets a compaction wait for the reads that started before it, which may need the revisions that it drops.
+/// There are two counters. A compaction directs new reads to the other counter and waits for the old one to reach zero.
+/// </summary>
 internal sealed class ReadEpochs
 {
     private readonly int[] _active = new int[2];
     private int _current;
     private Action? _drained;
 
-    /// <summary>Counts a read that begins; inside the store's gate.</summary>
+    /// <summary>Registers a new read and returns its epoch. Call under the index lock.</summary>
     public int Enter()
     {
         Interlocked.Increment(ref _active[_current]);
         return _current;
     }
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Ends a read. Thread-safe.</summary>
     public void Leave(int epoch)
     {
         int left = Interlocked.Decrement(ref _active[epoch]);
@@ -25,8 +25,8 @@ internal sealed class ReadEpochs
             Interlocked.Exchange(ref _drained, null)?.Invoke();
     }
 
-    /// <summary>Returns true if no read goes on that has begun before; else <paramref name="drained"/> will be called,
-    /// by the last of them. Inside the store's gate, and not again before that.</summary>
+    /// <summary>Starts a new epoch. Returns true if no earlier read is running; otherwise the last one calls
+    /// <paramref name="drained"/>. Call under the index lock, and only after the previous epoch has drained.</summary>
     public bool Drain(Action drained)
     {
         int old = _current;
@@ -34,8 +34,8 @@ internal sealed class ReadEpochs
         Volatile.Write(ref _drained, drained);
         Volatile.Write(ref _current, 1 - old);
 
-        // Either we see that the last one has left, or it sees that it was to tell us; if both, one of us gets there
-        // first.
+        // The barrier ensures that this thread sees the last read leave, or that reader sees the callback. If both
+        // happen, the exchange picks one.
         Interlocked.MemoryBarrier();
         return Volatile.Read(ref _active[old]) == 0 && Interlocked.Exchange(ref _drained, null) is not null;
     }

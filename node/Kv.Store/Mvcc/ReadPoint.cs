@@ -1,14 +1,14 @@
 namespace Kv.Store;
 
-/// <summary>A moment at which the store can be read in several steps as if it stood still. It has its own hold of the
-/// index, which is another one from the moment on that a snapshot replaces the store.</summary>
+/// <summary>A consistent state of the store for a read that takes several steps. It keeps its own reference to the
+/// index, because a snapshot may replace the store's index.</summary>
 internal readonly record struct ReadPoint(
     StoreView View, KeyIndex Index, long Current, long Compacted, ReadEpochs Epochs, int Epoch)
 {
-    /// <summary>Needs the index no more.</summary>
+    /// <summary>Signals that the read no longer needs the index, so that compaction can proceed.</summary>
     public void LeaveIndex() => Epochs.Leave(Epoch);
 
-    /// <summary>Why nothing can be read at a revision, if so.</summary>
+    /// <summary>Returns an error if the revision is compacted or in the future.</summary>
     public KvError CheckReadable(long revision)
     {
         if (revision > Current)

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>A few idle objects, shared by all threads. What finds no place is left to the collector, what finds none
-/// idle is made anew.</summary>
+/// <summary>A small thread-safe object pool. It creates objects when it is empty, and drops returned objects when it is
+/// full.</summary>
 internal sealed class ReplyPool<T>(Func<T> make)
     where T : class
 {

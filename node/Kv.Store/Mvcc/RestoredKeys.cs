@@ -1,5 +1,5 @@
 namespace Kv.Store;
 
-/// <summary>What the rows of a page file say.</summary>
-/// <param name="Unfinished">The compaction that was decided and not finished.</param>
+/// <summary>The key index and revisions loaded from a database file.</summary>
+/// <param name="Unfinished">A compaction that was scheduled but did not finish.</param>
 internal sealed record RestoredKeys(KeyIndex Index, long Current, long Compacted, CompactionJob? Unfinished);

@@ -2,8 +2,8 @@ using Kv.Storage.Pages;
 
 namespace Kv.Store;
 
-/// <summary>Walks all rows of a view in the order of revisions: those of the page file, then those of the batches. In
-/// the last batch it sees what there was when it came to it.</summary>
+/// <summary>Iterates over a view's rows in revision order: first the database file, then the uncommitted batches. It
+/// does not see rows appended after it reaches the last batch.</summary>
 internal struct RowCursor
 {
     private readonly StoreView _view;
@@ -25,7 +25,7 @@ internal struct RowCursor
 
     public bool IsDelete { get; private set; }
 
-    /// <summary>The value of the row, good while the view is held.</summary>
+    /// <summary>The row's value, valid while the view is held.</summary>
     public ValueSlice Value { get; private set; }
 
     public bool MoveNext()

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>A few rows that were read and are about to be asked for in the index, together: their keys have been
-/// touched, so the gate is not held while a page comes from the disk.</summary>
+/// <summary>A small batch of rows to look up in the index together. Their keys are read beforehand, so that page faults
+/// do not occur under the index lock.</summary>
 internal sealed class RowGroup
 {
     public const int RowsMax = 64;
@@ -13,7 +13,7 @@ internal sealed class RowGroup
 
     public int Count { get; private set; }
 
-    /// <summary>Takes the rows that come next, up to the last of <paramref name="main"/>; false if there was
+    /// <summary>Loads the next rows, up to and including revision <paramref name="main"/>. Returns false if there are
     /// none.</summary>
     public bool Fill(ref RowCursor cursor, StoreView view, long main)
     {

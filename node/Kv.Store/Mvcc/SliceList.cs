@@ -2,8 +2,8 @@ using System.Buffers;
 
 namespace Kv.Store;
 
-/// <summary>A list of slices that may be long: grows by blocks from a pool, without copying, and keeps its small first
-/// one.</summary>
+/// <summary>A list of slices that grows by pooled blocks instead of copying. Its small first block is kept for reuse.
+/// </summary>
 internal sealed class SliceList
 {
     private const int FirstCapacity = 16;

@@ -2,12 +2,11 @@ using Kv.Storage;
 
 namespace Kv.Store;
 
-/// <summary>Carries out compactions, one after the other, in short steps on a lane of its own: first it waits for reads
-/// that may need what is to go, then the index forgets, then the rows that the index does not know any more are deleted
-/// from the page file, a batch per commit. The hash that members compare is computed in the same walk over the
-/// rows.
-/// <para>It belongs to the store it was made for: when a snapshot replaces that, it stops at its next step, and another
-/// takes up what the new one has left to do.</para></summary>
+/// <summary>Runs compactions one at a time, in short steps on the compaction thread. Each waits for older reads,
+/// compacts the key index, then deletes the rows that are no longer indexed, one batch per commit. The same row scan
+/// computes the hash that members compare.
+/// <para>If a snapshot replaces the store, this instance stops at its next step, and a new one resumes any unfinished
+/// compaction of the new store.</para></summary>
 internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptions options)
 {
     private const int IndexStepSlots = 256;
@@ -29,13 +28,14 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
 
     public CompactionHashes Hashes { get; } = new();
 
-    /// <summary>Whether all that was decided is done. Any thread.</summary>
+    /// <summary>Whether all scheduled compactions have finished. Thread-safe.</summary>
     public bool IsIdle => Volatile.Read(ref _unfinished) == 0;
 
-    /// <summary>Counts a compaction that has been decided; it is to be begun once that is durable.</summary>
+    /// <summary>Counts a scheduled compaction as unfinished. It may begin once its scheduled revision is durable.
+    /// </summary>
     public void Announce() => Interlocked.Increment(ref _unfinished);
 
-    /// <summary>Begins an announced compaction. Any thread.</summary>
+    /// <summary>Starts a compaction that was announced. Thread-safe.</summary>
     public void Begin(CompactionJob job) => lane.Post(() =>
     {
         _waiting.Enqueue(job);
@@ -108,8 +108,8 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
             lane.Post(RowStep);
     }
 
-    // Sorts the rows of a group into those that stay and those that go; hashes as StoreHash would have before this
-    // compaction, with the one before it as the last.
+    // Decides which rows of the group to keep and which to delete. It also computes the hash that StoreHash would have
+    // returned just before this compaction.
     private void Sort(StoreView view, CompactionJob job)
     {
         Span<bool> isKept = stackalloc bool[RowGroup.RowsMax];

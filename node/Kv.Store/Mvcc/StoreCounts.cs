@@ -1,8 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>What has been done to keys since the start, counted as etcd counts it: operations, whether or not they
-/// found a key, and transactions of more than one operation, as which it also counts a put that reads what was there
-/// before. The apply lane alone counts here, so that it costs an addition; any thread may read.</summary>
+/// <summary>Operation counters since startup, with etcd's definitions. An operation counts even if it finds no key. A
+/// request with more than one operation counts as a transaction, including a put that reads the previous value. Only
+/// the apply thread writes, so no interlocked operations are needed; any thread may read.</summary>
 public sealed class StoreCounts
 {
     private long _puts;
@@ -13,16 +13,15 @@ public sealed class StoreCounts
 
     public long Puts => Volatile.Read(ref _puts);
 
-    /// <summary>Of their keys and values.</summary>
+    /// <summary>The total size of the keys and values that were put.</summary>
     public long PutBytes => Volatile.Read(ref _putBytes);
 
     public long Deletes => Volatile.Read(ref _deletes);
 
-    /// <summary>Reads that were part of requests that write; those of others are counted where they are
-    /// made.</summary>
+    /// <summary>The number of reads within write requests. Read-only requests are counted by their callers.</summary>
     public long Ranges => Volatile.Read(ref _ranges);
 
-    /// <summary>Those that write.</summary>
+    /// <summary>The number of write transactions.</summary>
     public long Transactions => Volatile.Read(ref _transactions);
 
     internal void Add(in OperationTally tally)
@@ -36,7 +35,7 @@ public sealed class StoreCounts
     }
 }
 
-/// <summary>What one request, or one part of a transaction, has done.</summary>
+/// <summary>The operation counts of one request or one phase of a transaction.</summary>
 internal struct OperationTally
 {
     public int Puts;

@@ -1,9 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>Computes the hash of the keys at a revision, by etcd's rule, to which every member of a mixed cluster must
-/// keep: rows later than the last compaction all count; of those up to it, the ones that show at the revision asked
-/// for. If nothing shows there, all that the compaction keeps count (an accident of etcd's that is part of the
-/// rule).</summary>
+/// <summary>Computes HashKV exactly as etcd does, so that members of a mixed cluster agree. The hash includes all rows
+/// after the last compaction, and those older rows that are visible at the requested revision. If no key is visible
+/// there, it includes all rows that the compaction keeps, which is a quirk of etcd.</summary>
 internal static class StoreHash
 {
     private const int StepBudget = 512;
@@ -23,7 +22,8 @@ internal static class StoreHash
         return new KeyValueHash(hash.Value, point.Compacted, revision);
     }
 
-    // Deletions among them do not count: the one at the compaction itself is not there on members of older versions.
+    // Hashes rows up to the compaction revision. Tombstones are skipped, because older etcd versions do not keep the
+    // one at that revision.
     private static void AddOld(ref RowHash hash, KeySpace space, in ReadPoint point, RowGroup group, long shownAt)
     {
         StoreView view = point.View;

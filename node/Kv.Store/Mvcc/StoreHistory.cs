@@ -1,11 +1,10 @@
 namespace Kv.Store;
 
-/// <summary>Reads what happened, for watchers that are behind.</summary>
+/// <summary>Reads past changes for watchers that are behind.</summary>
 internal static class StoreHistory
 {
-    /// <summary>Gives the sink the changes from a revision on that it wants: whole revisions, at least one, at most
-    /// <paramref name="revisionsMax"/>, and no further one once <paramref name="bytesMax"/> have been given. Returns
-    /// the revision to go on from.</summary>
+    /// <summary>Passes changes to the sink and returns the next revision to read. It reads whole revisions, at least
+    /// one, until it reaches <paramref name="revisionsMax"/> or <paramref name="bytesMax"/>.</summary>
     public static long Read(
         StoreView view, long from, long current, int revisionsMax, int bytesMax, IHistorySink sink)
     {

@@ -1,10 +1,9 @@
 namespace Kv.Store;
 
-/// <summary>Makes an index of the page file, in one walk over all rows in the order in which they were
-/// written.</summary>
+/// <summary>Rebuilds the key index from the database file, in one pass over all rows in revision order.</summary>
 internal static class StoreRestore
 {
-    /// <summary>Attaches the keys to their leases, which must be loaded before, in passing.</summary>
+    /// <summary>Builds the index and attaches keys to their leases, which must already be loaded.</summary>
     public static RestoredKeys Run(IBucketReader buckets, StoreView view, ILeaseAttachments leases)
     {
         long scheduled = ReadRevision(buckets, MetaKeys.ScheduledCompaction);
@@ -34,7 +33,7 @@ internal static class StoreRestore
             else
                 index.RestorePut(row.Key, new KeyState(cursor.Revision, row.Created, row.Version));
 
-            // A lease that is gone took its keys with it in the same commit, so such a row is one of the past.
+            // Revoking a lease deletes its keys in the same commit, so a row whose lease is missing is an old revision.
             if (row.Lease != 0 && leases.Exists(row.Lease))
             {
                 leases.Attach(row.Lease, row.Key);

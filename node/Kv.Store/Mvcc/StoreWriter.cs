@@ -2,11 +2,10 @@ using System.Buffers;
 
 namespace Kv.Store;
 
-/// <summary>Writes the changes of one request after the other: all that one request changes gets one main revision, and
-/// sub revisions in the order of the changes. The apply lane's.
-/// <para>Each change goes to the index, to the batch as the row that will be in the page file, to the leases and, if
-/// anybody listens, to the list of what is published at the end. Readers see none of it before <see cref="End"/> makes
-/// the revision current.</para></summary>
+/// <summary>Writes the changes of one request at a time, on the apply thread. They share one main revision and get
+/// consecutive sub revisions.
+/// <para>Each change updates the index, the backend's batch and the lease attachments, and is collected for the change
+/// sink if there is one. Readers see nothing until <see cref="End"/> makes the revision current.</para></summary>
 internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
 {
     private const int StackKeyBytesMax = 256;
@@ -20,7 +19,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
     private long _main;
     private OperationTally _tally;
 
-    /// <summary>Who is told of changes; none need be.</summary>
+    /// <summary>An optional receiver of the changes.</summary>
     public IChangeSink? Sink { get; set; }
 
     public StoreCounts Counts { get; } = new();
@@ -62,8 +61,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
             leases.Detach(key);
     }
 
-    /// <summary>Deletes the keys of a range that exist, and notes which revisions they had in
-    /// <paramref name="previous"/>.</summary>
+    /// <summary>Deletes the keys in a range, and adds their last revisions to <paramref name="previous"/>.</summary>
     public long DeleteRange(KeyRange range, List<Revision>? previous)
     {
         _tally.Deletes++;
@@ -82,7 +80,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         return _sub - before;
     }
 
-    /// <summary>Makes what was written readable and tells of it; returns the revision that is current now.</summary>
+    /// <summary>Makes the request's changes visible and publishes them. Returns the current revision.</summary>
     public long End()
     {
         Counts.Add(_tally);
@@ -114,7 +112,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         return 1;
     }
 
-    // One leaf, inside the gate.
+    // Deletes the matching keys of one leaf. Requires the index lock.
     private void DeleteStep(ref IndexScan scan, List<Revision>? previous)
     {
         Span<byte> onStack = stackalloc byte[StackKeyBytesMax];
@@ -138,7 +136,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         }
     }
 
-    // What is stored is the beginning of what is published.
+    // The stored tombstone is a prefix of the published KeyValue, so both share one buffer.
     private void AddDeletion(Revision revision, ReadOnlySpan<byte> key)
     {
         int length = KeyValueCodec.SizeOfDeletion(key.Length, revision.Main);

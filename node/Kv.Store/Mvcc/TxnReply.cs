@@ -2,8 +2,8 @@ using System.Buffers;
 
 namespace Kv.Store;
 
-/// <summary>The answer to a transaction while it grows: the encoded <c>ResponseOp</c>s so far. What is nested is
-/// written first and gets its length put before it afterwards.
+/// <summary>Builds a transaction's response from encoded <c>ResponseOp</c>s. A nested response is written first, and
+/// its length prefix is inserted afterwards.
 /// <code>
 /// TxnResponse   { 1 header | 2 succeeded | 3 ResponseOp, ... }
 /// ResponseOp    { 1 range, 2 put, 3 delete or 4 txn }
@@ -16,18 +16,17 @@ internal sealed class TxnReply
     private const int KeptBytesMax = 64 << 10;
     private const int FirstBytes = 512;
 
-    // What goes before the content of one operation's response, or before the responses of a nested transaction.
+    // The maximum size of the framing before an operation's response or a nested transaction's responses.
     private const int FrameBytesMax = 16;
 
     private byte[] _bytes = new byte[FirstBytes];
     private int _length;
     private long _bytesMax;
 
-    /// <summary>Whether there was more to say than may be said. Then nothing is kept of it, nor of what
-    /// follows.</summary>
+    /// <summary>Whether the response exceeded its size limit. If so, all of it is discarded.</summary>
     public bool IsTooLarge { get; private set; }
 
-    /// <summary>Begins an answer of at most <paramref name="bytesMax"/>.</summary>
+    /// <summary>Starts a response with a size limit of <paramref name="bytesMax"/>.</summary>
     public void Start(long bytesMax)
     {
         _bytesMax = bytesMax;
@@ -35,7 +34,7 @@ internal sealed class TxnReply
         Clear();
     }
 
-    /// <summary>Room for the content of one operation's response; false if there is none.</summary>
+    /// <summary>Reserves space for one operation's response. Returns false if that exceeds the size limit.</summary>
     public bool TryAddResponse(RequestOpKind kind, long length, out Span<byte> content)
     {
         content = default;
@@ -49,8 +48,8 @@ internal sealed class TxnReply
         return true;
     }
 
-    /// <summary>Begins what <see cref="EndNested"/> makes the response of a nested transaction; its header is
-    /// empty.</summary>
+    /// <summary>Starts the response of a nested transaction, with an empty header. <see cref="EndNested"/> completes
+    /// it.</summary>
     public int BeginNested(bool succeeded)
     {
         int start = _length;
@@ -76,7 +75,7 @@ internal sealed class TxnReply
         writer.Begin((int)RequestOpKind.Txn, length);
     }
 
-    /// <summary>Writes the whole answer.</summary>
+    /// <summary>Writes the complete TxnResponse.</summary>
     public void WriteTo(IBufferWriter<byte> destination, in ReplyHeader header, long revision, bool succeeded)
     {
         int length = header.SizeOf(revision) + ProtoWriter.SizeOfNumber(succeeded ? 1 : 0) + _length;

@@ -2,9 +2,9 @@ using System.Buffers;
 
 namespace Kv.Store;
 
-/// <summary>One transaction, read in place, in three walks: all comparisons, nested ones included, against the state
-/// before it (which leaves the path: what each level chose); then whatever could be refused on that path; then the
-/// operations, each of which sees those before it.</summary>
+/// <summary>Executes an encoded transaction in three passes. The first evaluates all comparisons, including nested
+/// ones, against the initial state and records the chosen branches. The second validates the operations in those
+/// branches. The third runs them in order; each sees the effects of the earlier ones.</summary>
 internal sealed class TxnRun(KeySpace space, ILeaseAttachments leases)
 {
     private readonly List<bool> _path = [];
@@ -17,22 +17,22 @@ internal sealed class TxnRun(KeySpace space, ILeaseAttachments leases)
     private int _step;
     private OperationTally _looked;
 
-    // What stands inside a transaction's answer has headers with the revision alone.
+    // Headers inside a transaction's response contain only the revision.
     private static ReplyHeader Inner => default;
 
-    /// <summary>How many reads the run has taken, but for those of <see cref="StoreWriter"/>.</summary>
+    /// <summary>The number of reads, excluding those that <see cref="StoreWriter"/> counts.</summary>
     public int Ranges => _looked.Ranges;
 
-    // Of reads, the revision at which the transaction began; of one that writes, with what it has written so far.
+    // The revision that the transaction's reads see. It includes the transaction's own writes so far.
     private long Revision => _writer?.Revision ?? _point.Current;
 
     private StoreView View => _point.View;
 
-    // Once there is no answer any more, what only reads is left out as if nobody waited.
+    // Range operations are skipped if no client is waiting or the response is already too large.
     private bool IsTold => _isAnswered && !_reply.IsTooLarge;
 
-    /// <summary>Runs a transaction that writes. The apply lane's. Without <paramref name="reply"/> nobody waits for the
-    /// answer, and what only reads is left out.</summary>
+    /// <summary>Runs a write transaction on the apply thread. If <paramref name="reply"/> is null, its range operations
+    /// are skipped.</summary>
     public KvError Write(
         ReadOnlySpan<byte> txn, StoreWriter writer, in ReplyHeader header, IBufferWriter<byte>? reply)
     {
@@ -44,14 +44,14 @@ internal sealed class TxnRun(KeySpace space, ILeaseAttachments leases)
         KvError error = Run(txn);
         long revision = error == KvError.None ? writer.End() : 0;
 
-        // Looking and writing are two transactions to etcd, which counts both.
+        // etcd uses separate transactions for the checks and the writes, and counts both.
         writer.Counts.Add(_looked);
         _writer = null;
         Backend.Release(view);
         return error == KvError.None && reply is not null ? Answer(reply, header, revision) : error;
     }
 
-    /// <summary>Runs a transaction that only reads, at one revision. Any thread, one run each.</summary>
+    /// <summary>Runs a read-only transaction at one revision. Any thread may call this on its own instance.</summary>
     public KvError Read(
         ReadOnlySpan<byte> txn, in ReadPoint point, in ReplyHeader header, IBufferWriter<byte> reply)
     {
@@ -60,7 +60,7 @@ internal sealed class TxnRun(KeySpace space, ILeaseAttachments leases)
         KvError error = Run(txn);
         if (error == KvError.None)
             error = Answer(reply, header, point.Current);
-        _point = default; // this may lie idle for long, and the store be another one by then
+        _point = default; // a pooled instance must not keep a replaced store alive
         return error;
     }
 

@@ -1,8 +1,8 @@
 namespace Kv.Store.Watching;
 
-/// <summary>Watchers that are behind and whose consumers have room, and the reading of history for them. One step
-/// reads one stretch of revisions, beginning where the watcher whose turn it is stands, for all that stand in that
-/// stretch: a thousand watchers that return together with the same revision cost one reading.</summary>
+/// <summary>Replays history to watchers that are behind and whose streams have room. Each step picks a watcher
+/// round-robin, reads a range of revisions from its position, and serves all watchers in that range. A thousand
+/// watchers that reconnect at the same revision thus cost one read.</summary>
 internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySink
 {
     private readonly WatcherIndex _index = new(history);
@@ -30,7 +30,7 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
         _index.Remove(watcher);
     }
 
-    /// <summary>Moves to <paramref name="lost"/> the watchers that stand where history is compacted.</summary>
+    /// <summary>Moves the watchers whose next revision has been compacted to <paramref name="lost"/>.</summary>
     public void TakeLost(long compactRevision, List<Watcher> lost)
     {
         for (int index = _watchers.Count - 1; index >= 0; index--)
@@ -43,9 +43,9 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
         }
     }
 
-    /// <summary>Reads a stretch that ends with <paramref name="current"/> at the latest, and hands out what is in it.
-    /// Watchers that reach <paramref name="current"/> are moved to <paramref name="arrived"/>; those refused are
-    /// left in <paramref name="delivery"/>.</summary>
+    /// <summary>Reads and delivers one range of revisions, up to <paramref name="current"/>. Watchers that have caught
+    /// up move to <paramref name="arrived"/>. Watchers whose streams are full are recorded in
+    /// <paramref name="delivery"/>.</summary>
     public void Step(long current, Delivery delivery, List<Watcher> arrived)
     {
         long from = _watchers[_turn++ % _watchers.Count].Next;
@@ -55,7 +55,7 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
         Invariant.Require(end > from);
         end = Math.Min(end, current + 1);
 
-        // Overtaken by a compaction: some of it may be missing, so none of it counts.
+        // If a compaction ran during the read, some changes may be missing, so discard them all.
         bool isWhole = history.CompactRevision <= from;
         foreach (Change change in _read)
         {

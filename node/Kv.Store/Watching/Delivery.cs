@@ -1,16 +1,16 @@
 namespace Kv.Store.Watching;
 
-/// <summary>Hands staged events to the streams of their watchers, and remembers which consumers to wake and which
-/// watchers were refused because their stream is full.</summary>
+/// <summary>Delivers staged events to the watchers' streams. It records which consumers to wake and which watchers'
+/// streams were full.</summary>
 internal sealed class Delivery(WatchCounters counters)
 {
     private readonly List<WatchStream> _toWake = [];
 
     public List<Watcher> Refused { get; } = [];
 
-    /// <summary>Gives the members of the groups the events from their <see cref="Watcher.Next"/> on; but not those who
-    /// lack some before <paramref name="from"/>, where the events staged begin. One that is refused has its Next at
-    /// the first event it was not given.</summary>
+    /// <summary>Delivers the staged events, which start at <paramref name="from"/>, to each watcher from its
+    /// <see cref="Watcher.Next"/> on. Watchers that still need earlier revisions are skipped. If a stream is full, its
+    /// watcher's Next is the first undelivered revision.</summary>
     public void Hand(List<WatchGroup> groups, long from, long headerRevision)
     {
         foreach (WatchGroup group in groups)

@@ -1,6 +1,6 @@
 namespace Kv.Store.Watching;
 
-/// <summary>Encodes an event once for all watchers, as the field of WatchResponse that it will be:
+/// <summary>Encodes an event once for all watchers, as a complete field of WatchResponse:
 /// <code>
 /// | 5a | length | 08 01 (deletion) | 12 | length | KeyValue | 1a | length | previous KeyValue |
 /// </code></summary>
@@ -15,8 +15,8 @@ internal static class EventCodec
     private const byte CreateRevisionTag = 0x10;
     private const byte KeyTag = 0x0a;
 
-    /// <summary>Encodes with the KeyValue that the key had just before, unless the change created it or that is
-    /// compacted.</summary>
+    /// <summary>Encodes an event with prev_kv. That is omitted if the change created the key or the previous revision
+    /// is compacted.</summary>
     public static byte[] EncodeWithPrevious(in Change change, IHistory history)
     {
         bool isCreation = !change.IsDelete && CreateRevision(change.KeyValue.Span) == change.Revision.Main;
@@ -51,7 +51,7 @@ internal static class EventCodec
         return encoded;
     }
 
-    // Fields stand in ascending order: the key, then this one.
+    // Fields are in ascending order, so create_revision directly follows the key.
     private static long CreateRevision(ReadOnlySpan<byte> keyValue)
     {
         if (keyValue is [KeyTag, ..])

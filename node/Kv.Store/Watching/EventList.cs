@@ -1,17 +1,17 @@
 namespace Kv.Store.Watching;
 
-/// <summary>A list of events whose array can be exchanged for another, so that a busy watcher makes no
-/// garbage.</summary>
+/// <summary>A list of events that can swap its array with another list, so that a busy watcher does not allocate.
+/// </summary>
 internal sealed class EventList
 {
-    // A burst may have made it large; no need to keep that.
+    // An array that a burst has grown beyond this size is not reused.
     private const int KeptMax = 4096;
 
     private PendingEvent[] _events = [];
 
     public int Count { get; private set; }
 
-    /// <summary>The sum of what the events cost.</summary>
+    /// <summary>The memory charged for the events, in bytes.</summary>
     public long Cost { get; private set; }
 
     public ReadOnlySpan<PendingEvent> Events => _events.AsSpan(0, Count);
@@ -43,7 +43,7 @@ internal sealed class EventList
         Cost = 0;
     }
 
-    /// <summary>Gives this list's events to <paramref name="other"/>, which must be empty, for its array.</summary>
+    /// <summary>Moves the events to <paramref name="other"/>, which must be empty, by swapping arrays.</summary>
     public void MoveTo(EventList other)
     {
         Invariant.Require(other.Count == 0);

@@ -2,10 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Store.Watching;
 
-/// <summary>Changes and requests in the order they came. Not synchronised.</summary>
+/// <summary>The watch hub's queue of changes and requests, in arrival order. Not thread-safe.</summary>
 internal sealed class HubQueue
 {
-    // A burst may have made the lists large; no need to keep that.
+    // Lists that a burst has grown beyond this size are shrunk.
     private const int KeptMax = 4096;
 
     private readonly List<Item> _items = [];
@@ -27,7 +27,7 @@ internal sealed class HubQueue
 
     public void Add(long revision, HubRequest request) => _items.Add(new Item(revision, ChangeCount: 0, request));
 
-    /// <summary>Notes that a revision was passed over; many in a row take the place of one.</summary>
+    /// <summary>Records that a revision was skipped. Consecutive skips are merged into one item.</summary>
     public void AddSkip(long revision)
     {
         var skip = new HubRequest.Skip(revision);

@@ -1,7 +1,7 @@
 namespace Kv.Store.Watching;
 
-/// <summary>What others ask of the hub, done on its lane in the order asked, and in order with what is
-/// published.</summary>
+/// <summary>A request to the watch hub. The hub's thread handles requests and published changes in arrival order.
+/// </summary>
 internal abstract record HubRequest
 {
     private HubRequest()
@@ -14,13 +14,13 @@ internal abstract record HubRequest
 
     public sealed record Progress(WatchStream Stream) : HubRequest;
 
-    /// <summary>The stream's consumer has read enough for more to be given.</summary>
+    /// <summary>The stream's buffer has room for more events again.</summary>
     public sealed record Room(WatchStream Stream) : HubRequest;
 
     public sealed record Close(WatchStream Stream) : HubRequest;
 
     public sealed record Tick(TimeSpan Now) : HubRequest;
 
-    /// <summary>Revisions up to the one given happened without being published.</summary>
+    /// <summary>The revisions up to the given one were applied but not published.</summary>
     public sealed record Skip(long Revision) : HubRequest;
 }

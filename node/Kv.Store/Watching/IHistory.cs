@@ -1,19 +1,20 @@
 namespace Kv.Store.Watching;
 
-/// <summary>What the hub needs of the store: the past. Called on the hub's lane, which may be another than the one
-/// that changes the store.</summary>
+/// <summary>The watch hub's access to past revisions. It is called on the hub's thread, possibly concurrently with
+/// writes.</summary>
 public interface IHistory
 {
     long CurrentRevision { get; }
 
-    /// <summary>Revisions below it cannot be read any more; -1 if all can.</summary>
+    /// <summary>The oldest readable revision; -1 before the first compaction.</summary>
     long CompactRevision { get; }
 
-    /// <summary>Gives <paramref name="sink"/> the changes from <paramref name="fromRevision"/> on that it wants, in
-    /// order and whole revisions only: at least one, at most <paramref name="revisionsMax"/>, and no further one once
-    /// <paramref name="bytesMax"/> have been given. Returns the revision to go on from.</summary>
+    /// <summary>Passes changes to <paramref name="sink"/> in order, starting at <paramref name="fromRevision"/>, and
+    /// returns the next revision to read. It reads whole revisions, at least one, until it reaches
+    /// <paramref name="revisionsMax"/> or <paramref name="bytesMax"/>.</summary>
     long ReadChanges(long fromRevision, int revisionsMax, int bytesMax, IHistorySink sink);
 
-    /// <summary>Finds the encoded KeyValue that the key had at a revision; false also if that is compacted.</summary>
+    /// <summary>Gets a key's encoded KeyValue at a revision. Returns false if the key did not exist or the revision is
+    /// compacted.</summary>
     bool TryGetAt(ReadOnlySpan<byte> key, long revision, out ReadOnlyMemory<byte> keyValue);
 }

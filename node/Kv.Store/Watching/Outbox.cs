@@ -1,13 +1,11 @@
 namespace Kv.Store.Watching;
 
-/// <summary>What a stream has for its consumer, handed from the hub's lane to the thread that writes to the client.
-/// Its queue holds notices, and items that stand for events of one watcher: those that come join the watcher's last
-/// item, so the further the consumer is behind, the more revisions go in one response. But nothing joins what stands
-/// before a notice: a notice says how far its watchers have been told, so it may neither overtake events nor be
-/// overtaken by them. The revisions in the headers of a stream never go back.
-/// <para>Bounded: a stream that has <see cref="WatchLimits.StreamPendingBytesMax"/> waiting takes no more events, and
-/// says so; what it refused is read from history once there is room. One addition is taken or refused whole.</para>
-/// </summary>
+/// <summary>A watch stream's queue from the hub's thread to the consumer that writes to the client. It holds notices
+/// (responses without events) and per-watcher event batches. New events join the watcher's last batch, so a slow
+/// consumer gets larger responses. They never join a batch before a notice, because a notice reports progress and must
+/// stay in order with events. Header revisions never decrease.
+/// <para>At <see cref="WatchLimits.StreamPendingBytesMax"/> the queue rejects events, which are later read from
+/// history. Each addition is accepted or rejected as a whole.</para></summary>
 internal sealed class Outbox(WatchLimits limits, PendingTotal total)
 {
     private readonly Lock _gate = new();
@@ -21,7 +19,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
     private bool _roomIsAwaited;
     private bool _isClosed;
 
-    /// <summary>Notices that the consumer has not taken.</summary>
+    /// <summary>The number of queued notices.</summary>
     public int Notices => Volatile.Read(ref _notices);
 
     /// <summary>Adds a notice; true if the consumer must be woken.</summary>
@@ -38,8 +36,8 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
         }
     }
 
-    /// <summary>Adds events of one watcher, revisions whole. When it takes them, <paramref name="mustWake"/> says
-    /// whether the consumer must be woken; when not, the consumer will report room.</summary>
+    /// <summary>Adds whole revisions of events for one watcher. <paramref name="mustWake"/> says whether to wake the
+    /// consumer. Returns false if the queue is full; the consumer then reports when it has room.</summary>
     public bool TryAdd(
         Watcher watcher, ReadOnlySpan<PendingEvent> events, long cost, long headerRevision, out bool mustWake)
     {
@@ -47,7 +45,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
         {
             mustWake = false;
             if (_isClosed)
-                return true; // nobody will read them; the stream is about to be forgotten
+                return true; // the stream is closing, so drop the events
             if (_cost >= limits.StreamPendingBytesMax
                 || (_cost >= limits.StreamPendingBytesMin && total.Cost >= limits.TotalPendingBytesMax))
             {
@@ -66,15 +64,16 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
         }
     }
 
-    /// <summary>Wakes a waiting consumer for another reason than something to read; true if there is one.</summary>
+    /// <summary>Prepares to wake the consumer although there is nothing new to read. Returns true if it was waiting.
+    /// </summary>
     public bool Nudge()
     {
         lock (_gate)
             return !_isClosed && StopsConsumerWaiting();
     }
 
-    /// <summary>Takes the oldest item: a notice, or a watcher whose events are moved to
-    /// <paramref name="events"/>. When there is none the consumer counts as waiting, and will be woken.</summary>
+    /// <summary>Dequeues a notice, or a watcher's batch into <paramref name="events"/>. If the queue is empty, marks
+    /// the consumer as waiting so that it will be woken.</summary>
     public bool TryTake(EventList events, out WatchNotice? notice, out Watcher? watcher, out long headerRevision)
     {
         lock (_gate)
@@ -106,7 +105,8 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
         }
     }
 
-    /// <summary>Events taken have been written; true if that made the room that was awaited.</summary>
+    /// <summary>Releases the memory charged for events that have been written. Returns true if a full queue now has
+    /// room again.</summary>
     public bool Release(long cost, int events)
     {
         lock (_gate)
@@ -123,7 +123,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
         }
     }
 
-    /// <summary>Forgets everything; nothing is taken or given from here on.</summary>
+    /// <summary>Discards all items and ignores later ones.</summary>
     public void Close()
     {
         lock (_gate)
@@ -136,7 +136,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
         }
     }
 
-    // Where the watcher's next events go.
+    // Returns the batch for the watcher's next events.
     private WatcherMail OpenMail(Watcher watcher)
     {
         WatcherMail mail = watcher.Mail;

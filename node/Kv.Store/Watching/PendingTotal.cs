@@ -1,6 +1,6 @@
 namespace Kv.Store.Watching;
 
-/// <summary>What waits for all consumers of a hub together. Any thread.</summary>
+/// <summary>The number and size of the events buffered in all watch streams. Thread-safe.</summary>
 internal sealed class PendingTotal
 {
     private long _cost;

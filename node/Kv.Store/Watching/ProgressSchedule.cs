@@ -1,6 +1,6 @@
 namespace Kv.Store.Watching;
 
-/// <summary>When streams tell their quiet watchers how far they have been told.</summary>
+/// <summary>Schedules each stream's periodic progress notifications for idle watchers.</summary>
 internal sealed class ProgressSchedule(WatchLimits limits, Random random)
 {
     private const double SpreadMax = 0.1;
@@ -11,7 +11,7 @@ internal sealed class ProgressSchedule(WatchLimits limits, Random random)
 
     public void Start(StreamState stream) => stream.ProgressDue ??= Next();
 
-    /// <summary>Whether the stream's time has come; if so, the next is set.</summary>
+    /// <summary>Whether the stream's notification is due. If so, schedules the next one.</summary>
     public bool TakeDue(StreamState stream)
     {
         if (stream.ProgressDue is not { } due || due > _now)

@@ -1,7 +1,7 @@
 namespace Kv.Store.Watching;
 
-/// <summary>Ranges, found by a key that lies in them: a balanced (AVL) tree by where they start, each node knowing the
-/// furthest end below it, so that a search leaves out every subtree that ends before the key.</summary>
+/// <summary>An interval tree that finds the ranges containing a key. It is an AVL tree ordered by range start. Each
+/// node stores its subtree's greatest end, so a search skips subtrees that end before the key.</summary>
 internal sealed class RangeTree
 {
     private Node? _root;
@@ -139,7 +139,7 @@ internal sealed class RangeTree
 
         private int Lean => (Left?._height ?? 0) - (Right?._height ?? 0);
 
-        /// <summary>Takes the next range in order in place of its own, which must be gone from below then.</summary>
+        /// <summary>Deletes this node's range by moving its in-order successor here.</summary>
         public Node WithoutOwnRange()
         {
             Node next = Right!;
@@ -192,7 +192,7 @@ internal sealed class RangeTree
             return this;
         }
 
-        // A missing subtree ends before all keys, which an empty end says.
+        // A missing subtree has an empty end, which sorts before all keys.
         private static byte[]? FurthestOf(Node? node) => node is null ? [] : node.FurthestEnd;
 
         private static byte[]? Further(byte[]? left, byte[]? right) => CompareEnds(left, right) >= 0 ? left : right;

@@ -1,22 +1,21 @@
 namespace Kv.Store.Watching;
 
-/// <summary>Makes responses of what a stream has for its consumer. All events of a watcher that wait are joined, up to
-/// the bounds of one response and never parting a revision; only a watcher that asked for fragments gets a large
-/// response in pieces, cut where etcd cuts.</summary>
+/// <summary>Builds WatchResponses from a stream's queue. It combines a watcher's pending events up to the response
+/// limits. A revision stays in one response unless the watcher requested fragments, which are cut at the same points as
+/// in etcd.</summary>
 internal sealed class ResponseCutter(WatchLimits limits, WatchOutput output)
 {
     private readonly EventList _taken = new();
     private Watcher? _watcher;
     private long _headerRevision;
 
-    // Positions in what was taken: [_from, _to) is in the response given last, [_to, _responseEnd) is what else would
-    // be
-    // in it but for fragments, and what follows goes in further responses.
+    // Indexes into _taken. [_from, _to) was returned last, [_to, _responseEnd) belongs to the remaining fragments of
+    // that response, and the rest belongs to later responses.
     private int _from;
     private int _to;
     private int _responseEnd;
 
-    /// <summary>What the events of the last response cost, once.</summary>
+    /// <summary>Returns the size and number of the events in the last response. A second call returns false.</summary>
     public bool TakeWritten(out long cost, out int events)
     {
         cost = 0;
@@ -55,7 +54,7 @@ internal sealed class ResponseCutter(WatchLimits limits, WatchOutput output)
         output.SetEvents(watcher.Id, _headerRevision, isFragment: _to < _responseEnd, _taken, _from.._to);
     }
 
-    /// <summary>Where a response that begins here must end for its bounds, at the end of a revision.</summary>
+    /// <summary>Returns the end of the next response: the revision boundary at which it reaches its limits.</summary>
     private int ResponseEnd()
     {
         ReadOnlySpan<PendingEvent> events = _taken.Events;
@@ -74,8 +73,8 @@ internal sealed class ResponseCutter(WatchLimits limits, WatchOutput output)
         return end;
     }
 
-    /// <summary>Where the fragment that begins here must end: before the event that would make it too large, if it is
-    /// not the only one.</summary>
+    /// <summary>Returns the end of the next fragment. A fragment stays below the size limit, but has at least one
+    /// event.</summary>
     private int FragmentEnd(Watcher watcher)
     {
         ReadOnlySpan<PendingEvent> events = _taken.Events[.._responseEnd];

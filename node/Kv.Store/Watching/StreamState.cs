@@ -1,20 +1,20 @@
 namespace Kv.Store.Watching;
 
-/// <summary>What the hub's lane knows of a stream.</summary>
+/// <summary>The state of a watch stream that only the hub's thread accesses.</summary>
 internal sealed class StreamState
 {
     public Dictionary<long, Watcher> Watchers { get; } = [];
 
-    /// <summary>The last id chosen for a client, plus one. It never goes back, so no id is chosen twice.</summary>
+    /// <summary>The next automatic watch ID. It only grows, so no ID is assigned twice.</summary>
     public long NextId { get; private set; }
 
-    /// <summary>Whether progress was asked for while some watcher was behind; answered once all are live.</summary>
+    /// <summary>Whether a progress request is waiting for all of the stream's watchers to catch up.</summary>
     public bool OwesProgress { get; set; }
 
-    /// <summary>When watchers that asked for it are told their progress next; null while there are none.</summary>
+    /// <summary>When the next periodic progress notification is due; null if no watcher has requested them.</summary>
     public TimeSpan? ProgressDue { get; set; }
 
-    /// <summary>Where the stream stands in the desk's list; null while it has no watcher there.</summary>
+    /// <summary>The stream's index in the dispatcher's list; null if it has no watchers there.</summary>
     public int? ListIndex { get; set; }
 
     public bool IsClosed { get; set; }

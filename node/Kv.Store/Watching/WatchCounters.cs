@@ -1,6 +1,6 @@
 namespace Kv.Store.Watching;
 
-/// <summary>Figures for metrics, to be read from any thread.</summary>
+/// <summary>Watch metrics. Any thread may read them.</summary>
 public sealed class WatchCounters
 {
     private readonly PendingTotal _pending;
@@ -18,13 +18,13 @@ public sealed class WatchCounters
     /// <summary>Watchers that are behind.</summary>
     public long SlowWatchers => Volatile.Read(ref _slowWatchers);
 
-    /// <summary>Events given to streams and not yet written to their clients.</summary>
+    /// <summary>The number of events queued in streams but not yet written to clients.</summary>
     public long PendingEvents => _pending.Events;
 
-    /// <summary>What these cost in memory, counted for each watcher as if it were not shared.</summary>
+    /// <summary>The size of the pending events. A shared event counts once per watcher.</summary>
     public long PendingBytes => _pending.Cost;
 
-    /// <summary>Events given to streams since the start.</summary>
+    /// <summary>The number of events delivered to streams since startup.</summary>
     public long Events => Volatile.Read(ref _events);
 
     internal void AddStreams(int count) => Interlocked.Add(ref _streams, count);

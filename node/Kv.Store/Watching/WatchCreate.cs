@@ -2,7 +2,7 @@ using Etcdserverpb;
 
 namespace Kv.Store.Watching;
 
-/// <summary>What a client asks of a new watcher. A <paramref name="WatchId"/> of 0 lets the stream choose one; a
+/// <summary>A request to create a watcher. A <paramref name="WatchId"/> of 0 assigns an ID automatically. A
 /// <paramref name="StartRevision"/> of 0 means the next revision.</summary>
 public sealed record WatchCreate(
     WatchRange Range,
@@ -18,7 +18,7 @@ public sealed record WatchCreate(
         var filters = WatchFilters.None;
         foreach (WatchCreateRequest.Types.FilterType filter in request.Filters)
         {
-            // etcd passes over numbers that it does not know.
+            // Unknown filter values are ignored, as in etcd.
             filters |= filter switch
             {
                 WatchCreateRequest.Types.FilterType.Noput => WatchFilters.NoPut,

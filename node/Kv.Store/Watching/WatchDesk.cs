@@ -1,15 +1,15 @@
 namespace Kv.Store.Watching;
 
-/// <summary>The part of the hub that only its lane touches: who watches what, who is live and who behind, and what each
-/// request is answered. A watcher is live while it has been given all up to the hub's revision; it falls behind
-/// when its stream is full or it starts in the past, is then given stretches of history, and is live again when these
-/// reach the hub's revision. Since the lane does one thing at a time nothing can happen in between.</summary>
+/// <summary>Routes changes to watchers and answers watch requests. A watcher is live (synced, in etcd's terms) if it
+/// has all events up to the hub's revision. It falls behind if its stream is full or it starts in the past, and then
+/// reads history until it catches up. Everything runs on the hub's thread, so no event can be missed during that
+/// switch.</summary>
 internal sealed class WatchDesk
 {
     public const string RangeIsEmpty = "mvcc: watcher range is empty";
     public const string IdIsTaken = "mvcc: duplicate watch ID provided on the WatchStream";
 
-    // Staged events are handed over at the latest when they cost this, so that a full stream is noticed in time.
+    // Staged events are delivered when they reach this size, so that a full stream is detected early.
     private const long StagedCostMax = 256 * 1024;
 
     private readonly IHistory _history;
@@ -38,7 +38,8 @@ internal sealed class WatchDesk
 
     public bool HasWatchersToCatchUp => _catchUp.Count > 0;
 
-    /// <summary>How many watchers have gone, for which nothing needs to be published any more.</summary>
+    /// <summary>Returns the number of watchers removed since the last call. The hub stops queueing changes when none
+    /// remain.</summary>
     public int TakeLostInterest()
     {
         int lost = _lostInterest;
@@ -60,7 +61,7 @@ internal sealed class WatchDesk
     {
         Deliver();
 
-        // Without a watcher nothing is published, and this is how the revision is heard of.
+        // While there are no watchers, no changes are published, so requests carry the current revision.
         if (request is not HubRequest.Skip)
             _revision = Math.Max(_revision, revision);
 
@@ -93,7 +94,7 @@ internal sealed class WatchDesk
         }
     }
 
-    /// <summary>Hands what is staged to the streams. Those that are full keep their watchers waiting.</summary>
+    /// <summary>Delivers the staged events. Watchers whose streams are full fall behind and wait for room.</summary>
     public void Deliver()
     {
         if (_live.StagedCost == 0)
@@ -108,7 +109,7 @@ internal sealed class WatchDesk
         KeepRefusedWaiting();
     }
 
-    /// <summary>Takes one step for watchers that are behind.</summary>
+    /// <summary>Runs one catch-up step for the watchers that are behind.</summary>
     public void CatchUp()
     {
         if (_catchUp.Count == 0)
@@ -246,8 +247,8 @@ internal sealed class WatchDesk
             _lostInterest++;
     }
 
-    /// <summary>Answers at once if all watchers of the stream are live and have started. If some are only behind, that
-    /// is promised for when they no longer are, which etcd leaves to the client to ask again.</summary>
+    /// <summary>Answers a progress request if all of the stream's watchers have reached their start revision and are up
+    /// to date. If some are behind, the answer is sent when they catch up; etcd would drop the request.</summary>
     private void OnProgress(WatchStream stream)
     {
         StreamState state = stream.State;
@@ -304,12 +305,13 @@ internal sealed class WatchDesk
             && watcher.State == WatcherState.Live
             && watcher.Request.StartRevision <= _revision;
 
-        // A consumer that does not read would otherwise gather these for ever.
+        // Without this limit, notifications would pile up for a client that does not read.
         if (isDue && watcher.Stream.Outbox.Notices < _limits.RequestsMax)
             _delivery.Hand(watcher.Stream, WatchNotice.Progress(watcher.Id, _revision));
     }
 
-    /// <summary>Revisions were not published: who wants them reads them from history.</summary>
+    /// <summary>Handles revisions that were not published. Watchers that need them must read them from history.
+    /// </summary>
     private void OnSkip(long revision)
     {
         Deliver();

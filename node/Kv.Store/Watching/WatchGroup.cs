@@ -2,8 +2,8 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Store.Watching;
 
-/// <summary>Watchers of one range that want the same of each event, and so get the same bytes: an event is matched
-/// and staged once for all of them.</summary>
+/// <summary>Watchers with the same range, filters and prev_kv setting. They receive identical bytes, so each event is
+/// matched and staged once for the group.</summary>
 internal sealed class WatchGroup(WatchFilters filters, bool withPrevious)
 {
     private readonly List<Watcher> _members = [];
@@ -12,10 +12,10 @@ internal sealed class WatchGroup(WatchFilters filters, bool withPrevious)
 
     public bool WithPrevious { get; } = withPrevious;
 
-    /// <summary>Events matched and not yet handed to the members' streams.</summary>
+    /// <summary>Matching events that have not been delivered to the watchers' streams yet.</summary>
     public EventList Staged { get; } = new();
 
-    /// <summary>Good until one joins or leaves.</summary>
+    /// <summary>The group's watchers. The span is valid until a watcher is added or removed.</summary>
     public ReadOnlySpan<Watcher> Members => CollectionsMarshal.AsSpan(_members);
 
     public bool Wants(bool isDelete) => (Filters & (isDelete ? WatchFilters.NoDelete : WatchFilters.NoPut)) == 0;

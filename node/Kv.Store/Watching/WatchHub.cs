@@ -2,13 +2,12 @@ using Kv.Storage;
 
 namespace Kv.Store.Watching;
 
-/// <summary>Tells watchers what changes. Changes are published by the lane that applies them and requests come from
-/// any thread; both are queued here in one order and worked off by the hub's own lane, so publishing costs the apply
-/// lane next to nothing (and with no watcher, nothing but a comparison), and a client that saw a change acknowledged
-/// before it asked for a watcher never gets that change from it.
-/// <para>The queue is bounded: when the lane is too far behind, changes are passed over, and the watchers read them
-/// from history like any that fell behind. Requests are bounded by each stream
-/// (<see cref="WatchStream.IsSaturated"/>).</para></summary>
+/// <summary>Delivers changes to watchers. Changes from the apply thread and requests from any thread go into one queue,
+/// which the hub's thread processes. Publishing is therefore cheap, and costs one comparison if there are no watchers.
+/// The single order also ensures that a watch from the current revision never receives a change that was acknowledged
+/// before it was requested.
+/// <para>If the queue is full, changes are skipped and watchers read them from history. Each stream limits its own
+/// requests (<see cref="WatchStream.IsSaturated"/>).</para></summary>
 public sealed class WatchHub : IChangeSink
 {
     private readonly WatchLimits _limits;
@@ -25,8 +24,8 @@ public sealed class WatchHub : IChangeSink
     private int _interest;
     private bool _isScheduled;
 
-    /// <param name="lane">Runs all the hub's work; the apply lane itself, or one of its own.</param>
-    /// <param name="random">Spreads progress in time.</param>
+    /// <param name="lane">Runs the hub's work: either the apply thread or a dedicated one.</param>
+    /// <param name="random">Adds jitter to progress notifications.</param>
     public WatchHub(IHistory history, ILane lane, WatchIdentity identity, WatchLimits limits, Random random)
     {
         _limits = limits;
@@ -74,7 +73,8 @@ public sealed class WatchHub : IChangeSink
         bool mustSchedule;
         lock (_gate)
         {
-            // In one step: a request that came in between would tell the new revision before the skip that leads to it.
+            // Do both under one lock. Otherwise a request could carry the new revision into the queue ahead of the
+            // skip.
             _revision = revision;
             mustSchedule = Enqueue(new HubRequest.Skip(revision));
         }
@@ -83,8 +83,9 @@ public sealed class WatchHub : IChangeSink
             _lane.Post(_work);
     }
 
-    /// <summary>Tells the time to whatever is due by time: progress that watchers asked for. To be called a few times
-    /// in each <see cref="WatchLimits.ProgressInterval"/>; <paramref name="now"/> counts from any moment.</summary>
+    /// <summary>Drives periodic progress notifications. Call several times per
+    /// <see cref="WatchLimits.ProgressInterval"/>. <paramref name="now"/> is measured from an arbitrary origin.
+    /// </summary>
     public void Tick(TimeSpan now) => Ask(new HubRequest.Tick(now));
 
     internal void Ask(HubRequest request)
@@ -92,7 +93,7 @@ public sealed class WatchHub : IChangeSink
         bool mustSchedule;
         lock (_gate)
         {
-            // From here on changes must be published to us, even before the watcher exists.
+            // Start queueing changes now, even though the watcher has not been created yet.
             if (request is HubRequest.Create)
                 _interest++;
             mustSchedule = Enqueue(request);
@@ -102,7 +103,7 @@ public sealed class WatchHub : IChangeSink
             _lane.Post(_work);
     }
 
-    // Whether the lane must be told.
+    // Returns true if the caller must schedule the hub's work.
     private bool Enqueue(HubRequest request)
     {
         _queue.Add(_revision, request);
@@ -111,7 +112,7 @@ public sealed class WatchHub : IChangeSink
         return mustSchedule;
     }
 
-    /// <summary>One turn of the lane: whatever has gathered, and one step for watchers that are behind.</summary>
+    /// <summary>Processes everything in the queue, then runs one catch-up step.</summary>
     private void Work()
     {
         lock (_gate)

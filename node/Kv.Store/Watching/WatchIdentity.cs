@@ -1,5 +1,5 @@
 namespace Kv.Store.Watching;
 
-/// <summary>What the header of every response says besides the revision. The term is asked for when a response is
-/// written, by the thread that writes it.</summary>
+/// <summary>The fields of a watch response's header other than the revision. The thread that writes a response reads
+/// the term at that time.</summary>
 public sealed record WatchIdentity(ulong ClusterId, ulong MemberId, Func<ulong> RaftTerm);

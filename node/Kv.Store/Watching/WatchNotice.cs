@@ -1,8 +1,7 @@
 namespace Kv.Store.Watching;
 
-/// <summary>A response that carries no events: that a watcher was created, refused, cancelled, that it lost what it
-/// should have got, or how far it has been told. A <paramref name="Revision"/> of 0 is left out of the header, as etcd
-/// does when it tells of a compaction.</summary>
+/// <summary>A watch response without events: created, rejected, cancelled, compacted or progress. A
+/// <paramref name="Revision"/> of 0 is omitted from the header, as in etcd's compaction response.</summary>
 internal sealed record WatchNotice(
     long WatchId,
     long Revision,
@@ -11,8 +10,7 @@ internal sealed record WatchNotice(
     long CompactRevision = 0,
     string CancelReason = "")
 {
-    /// <summary>The id of responses that belong to no watcher: refusals, and progress of all watchers at
-    /// once.</summary>
+    /// <summary>The watch ID of rejections and of stream-wide progress notifications.</summary>
     public const long NoWatcher = -1;
 
     public static WatchNotice Created(long watchId, long revision) => new(watchId, revision, IsCreated: true);

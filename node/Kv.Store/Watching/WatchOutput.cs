@@ -3,12 +3,12 @@ using System.Text;
 
 namespace Kv.Store.Watching;
 
-/// <summary>One encoded WatchResponse, good until the next is read: what is before the events, made for it, and the
-/// bytes of the events, which it shares with other watchers.
+/// <summary>An encoded WatchResponse, valid until the next one is read. The leading fields are encoded for each
+/// response; the event bytes are shared with other watchers.
 /// <code>
 /// | header | watch_id | created | canceled | compact_revision | cancel_reason | fragment |  events ...
 /// </code>
-/// Fields that have no value are left out.</summary>
+/// Fields with default values are omitted.</summary>
 public sealed class WatchOutput
 {
     private const byte HeaderTag = 0x0a;
@@ -24,10 +24,11 @@ public sealed class WatchOutput
     private const byte CancelReasonTag = 0x32;
     private const byte FragmentTag = 0x38;
 
-    // All fields but the reason, each with its tag: the header's four numbers, two numbers, three flags.
+    // The maximum size of the leading fields except cancel_reason: a header of four numbers, two more numbers and three
+    // flags, with tags.
     private const int HeadBytesMax = 2 + (4 * (1 + Varint.BytesMax)) + (2 * (1 + Varint.BytesMax)) + 6;
 
-    // Small enough for the pool of a pipe, large enough for many events.
+    // Small enough for a pipe's pooled buffers, and large enough for many events.
     private const int PieceBytesMax = 16 * 1024;
 
     private readonly WatchIdentity _identity;
@@ -44,7 +45,7 @@ public sealed class WatchOutput
     /// <summary>How many events the response has.</summary>
     public int EventCount { get; private set; }
 
-    /// <summary>Whether it tells only how far the client has been told.</summary>
+    /// <summary>Whether the response is a progress notification.</summary>
     public bool IsProgress { get; private set; }
 
     /// <summary>Appends <see cref="EncodedBytes"/> bytes to <paramref name="writer"/>.</summary>
@@ -107,7 +108,7 @@ public sealed class WatchOutput
         EncodedBytes = at;
     }
 
-    /// <summary>The size of a response less its events.</summary>
+    /// <summary>The size of a response without its events.</summary>
     internal int MeasureHead(long watchId, long revision, bool isFragment) => WriteHead(watchId, revision, isFragment);
 
     internal void SetEvents(long watchId, long revision, bool isFragment, EventList events, Range range)
@@ -133,7 +134,7 @@ public sealed class WatchOutput
 
     private int WriteHeader(long revision)
     {
-        const int ContentOffset = 2; // the content is shorter than 128 bytes, so its length takes one
+        const int ContentOffset = 2; // a tag and a one-byte length: the header is under 128 bytes
         int at = ContentOffset;
         at = WriteNumber(at, ClusterIdTag, unchecked((long)_identity.ClusterId));
         at = WriteNumber(at, MemberIdTag, unchecked((long)_identity.MemberId));

@@ -1,19 +1,18 @@
 namespace Kv.Store.Watching;
 
-/// <summary>The keys of a watcher: one key, or all from <paramref name="Key"/> on and before
-/// <paramref name="RangeEnd"/>. Written as requests write it (no end for a single key, the end <c>\0</c> for no end),
-/// but with the key in place: an empty one means <c>\0</c>. Whoever checks permissions must check this range and not
-/// the one that was sent.</summary>
+/// <summary>The keys that a watcher covers, in etcd's notation: an empty <paramref name="RangeEnd"/> means a single
+/// key, and <c>\0</c> means unbounded. An empty <paramref name="Key"/> has been normalized to <c>\0</c>. Permission
+/// checks must use this range, not the one in the request.</summary>
 public readonly record struct WatchRange(byte[] Key, byte[] RangeEnd)
 {
     private static readonly byte[] FirstKey = [0];
 
     public bool IsSingleKey => RangeEnd.Length == 0;
 
-    /// <summary>Whether all keys from <see cref="Key"/> on belong to it.</summary>
+    /// <summary>Whether the range includes all keys from <see cref="Key"/> on.</summary>
     public bool IsOpenEnded => RangeEnd is [0];
 
-    /// <summary>Whether no key can lie in it, which is refused.</summary>
+    /// <summary>Whether the range cannot contain any key. Such a watch is rejected.</summary>
     public bool IsEmpty => !IsSingleKey && !IsOpenEnded && Key.AsSpan().SequenceCompareTo(RangeEnd) >= 0;
 
     public static WatchRange Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) =>

@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Store.Watching;
 
-/// <summary>One Watch call of a client, with any number of watchers. The edge makes requests from any thread, and one
-/// consumer at a time reads the responses: it calls <see cref="TryRead"/> until there is none, and then waits for
-/// the <c>onReady</c> it gave, which is called once, on a thread that must not be kept.</summary>
+/// <summary>One Watch call, with any number of watchers. Requests may come from any thread. A single consumer calls
+/// <see cref="TryRead"/> until it returns false, then waits for its <c>onReady</c> callback. The callback runs once per
+/// wait and must not block.</summary>
 public sealed class WatchStream
 {
     private readonly WatchHub _hub;
@@ -22,17 +22,16 @@ public sealed class WatchStream
         _cutter = new ResponseCutter(limits, new WatchOutput(identity));
     }
 
-    /// <summary>Whether the edge should leave the client's next request unread until the consumer has read
-    /// on.</summary>
+    /// <summary>Whether the gRPC service should stop reading requests until more responses have been sent.</summary>
     public bool IsSaturated => Volatile.Read(ref _requests) + Outbox.Notices >= _limits.RequestsMax;
 
     internal Outbox Outbox { get; }
 
-    /// <summary>The stream's watchers and what else the hub's lane knows of it.</summary>
+    /// <summary>The stream's watchers and other state. Only the hub's thread accesses it.</summary>
     internal StreamState State { get; } = new();
 
-    /// <summary>Asks for a watcher. <paramref name="refuse"/> is asked, at once, whether the range may be watched; what
-    /// it returns is the reason given to the client.</summary>
+    /// <summary>Requests a new watcher. <paramref name="refuse"/> is called synchronously, and returns the reason to
+    /// reject the range or null to allow it.</summary>
     public void Create(WatchCreate request, Func<WatchRange, string?>? refuse = null)
     {
         Interlocked.Increment(ref _requests);
@@ -45,15 +44,15 @@ public sealed class WatchStream
         _hub.Ask(new HubRequest.Cancel(this, watchId));
     }
 
-    /// <summary>Asks how far all watchers of the stream have been told.</summary>
+    /// <summary>Requests a progress notification for the whole stream.</summary>
     public void RequestProgress()
     {
         Interlocked.Increment(ref _requests);
         _hub.Ask(new HubRequest.Progress(this));
     }
 
-    /// <summary>Takes the next response. The one before counts as written, so its consumer must have flushed
-    /// it.</summary>
+    /// <summary>Gets the next response. This releases the previous one, so the consumer must have flushed it.
+    /// </summary>
     public bool TryRead([NotNullWhen(true)] out WatchOutput? output)
     {
         if (_cutter.TakeWritten(out long cost, out int events) && Outbox.Release(cost, events))
@@ -63,7 +62,7 @@ public sealed class WatchStream
         return output is not null;
     }
 
-    /// <summary>The consumer is gone. Nothing can be read after it.</summary>
+    /// <summary>Closes the stream. No responses can be read afterwards.</summary>
     public void Close()
     {
         Outbox.Close();
@@ -72,7 +71,8 @@ public sealed class WatchStream
 
     internal void Wake() => _onReady();
 
-    /// <summary>The hub has dealt with a request; an edge that held back may go on.</summary>
+    /// <summary>Called when the hub has handled a request. May wake the consumer so that a saturated stream resumes
+    /// reading requests.</summary>
     internal void OnAnswered()
     {
         if (Interlocked.Decrement(ref _requests) == _limits.RequestsMax / 2 && Outbox.Nudge())

@@ -2,14 +2,14 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Store.Watching;
 
-/// <summary>A range that someone watches, with the groups of those who do.</summary>
+/// <summary>A watched key range and its groups of watchers.</summary>
 internal sealed class WatchedRange(WatchRange range)
 {
     private readonly List<WatchGroup> _groups = [];
 
     public byte[] Start { get; } = range.Key;
 
-    /// <summary>The first key beyond the range; null if there is none. Of no meaning for a single key.</summary>
+    /// <summary>The exclusive end of the range; null if it is unbounded. Unused for a single key.</summary>
     public byte[]? End { get; } = range.IsOpenEnded ? null : range.RangeEnd;
 
     public ReadOnlySpan<WatchGroup> Groups => CollectionsMarshal.AsSpan(_groups);

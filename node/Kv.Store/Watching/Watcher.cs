@@ -1,6 +1,6 @@
 namespace Kv.Store.Watching;
 
-/// <summary>One watcher of a stream. All of it but <see cref="Mail"/> belongs to the hub's lane.</summary>
+/// <summary>One watcher of a stream. Only the hub's thread accesses it, except for <see cref="Mail"/>.</summary>
 internal sealed class Watcher(WatchStream stream, long id, WatchCreate request)
 {
     public WatchStream Stream { get; } = stream;
@@ -9,38 +9,39 @@ internal sealed class Watcher(WatchStream stream, long id, WatchCreate request)
 
     public WatchCreate Request { get; } = request;
 
-    /// <summary>Where its next events go.</summary>
+    /// <summary>The batch to which the watcher's next events are added.</summary>
     public WatcherMail Mail { get; set; } = new();
 
     public WatcherState State { get; set; }
 
-    /// <summary>The first revision whose events it has not been given, or the first it wants. A live watcher has been
-    /// given all up to the hub's revision, so there this is only a lower bound.</summary>
+    /// <summary>The next revision to deliver. For a live watcher this is only a lower bound, because it has received
+    /// everything up to the hub's revision.</summary>
     public long Next { get; set; }
 
-    /// <summary>Whether it got events since progress was last due.</summary>
+    /// <summary>Whether the watcher has received events in the current progress interval.</summary>
     public bool HeardOfLate { get; set; }
 
-    /// <summary>Where it stands in the index that holds it.</summary>
+    /// <summary>The watcher's group in the live or catch-up index.</summary>
     public WatchGroup? Group { get; set; }
 
     public int GroupIndex { get; set; }
 
-    /// <summary>Where it stands among those being caught up.</summary>
+    /// <summary>The watcher's position in the catch-up list.</summary>
     public int CatchUpIndex { get; set; }
 }
 
 internal enum WatcherState
 {
-    /// <summary>Given every event as it happens.</summary>
+    /// <summary>Up to date; receives events as they are published.</summary>
     Live,
 
-    /// <summary>Being given what it missed from history.</summary>
+    /// <summary>Catching up from history.</summary>
     Behind,
 
-    /// <summary>Behind, and its consumer must read before it can be given more.</summary>
+    /// <summary>Behind, and paused until its stream has room.</summary>
     Waiting,
 
-    /// <summary>What it should have been given next is compacted; told so, and left until cancelled.</summary>
+    /// <summary>Its next revision was compacted. The client has been notified, and the watcher stays until it is
+    /// cancelled.</summary>
     Lost,
 }

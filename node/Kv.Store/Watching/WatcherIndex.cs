@@ -2,8 +2,8 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Store.Watching;
 
-/// <summary>Finds the watchers of a key, by a hash table for those of a single key and a tree for those of a range,
-/// and stages each event for their groups until <see cref="TakeStaged"/>.</summary>
+/// <summary>Finds the watchers of a key, using a hash table for single keys and an interval tree for ranges. Matching
+/// events are staged in the watchers' groups until <see cref="TakeStaged"/>.</summary>
 internal sealed class WatcherIndex(IHistory history)
 {
     private readonly Dictionary<byte[], WatchedRange> _single = new(KeyEquality.Instance);
@@ -14,8 +14,8 @@ internal sealed class WatcherIndex(IHistory history)
 
     public bool IsEmpty => _single.Count == 0 && _ranges.Count == 0;
 
-    /// <summary>What the events staged since the last <see cref="TakeStaged"/> cost, each counted once for each
-    /// group.</summary>
+    /// <summary>The size of the events staged since the last <see cref="TakeStaged"/>, counted once per group.
+    /// </summary>
     public long StagedCost { get; private set; }
 
     public void Add(Watcher watcher)
@@ -33,7 +33,7 @@ internal sealed class WatcherIndex(IHistory history)
         }
     }
 
-    /// <summary>Nothing may be staged meanwhile: the watcher's group may go with it.</summary>
+    /// <summary>Removes a watcher. No events may be staged, because its group may be removed too.</summary>
     public void Remove(Watcher watcher)
     {
         Invariant.Require(_staged.Count == 0);
@@ -53,8 +53,8 @@ internal sealed class WatcherIndex(IHistory history)
     public bool Watches(ReadOnlySpan<byte> key) =>
         _single.GetAlternateLookup<ReadOnlySpan<byte>>().ContainsKey(key) || _ranges.Touches(key);
 
-    /// <summary>Encodes the change for those who watch its key, once without and once with the previous KeyValue as
-    /// they want it.</summary>
+    /// <summary>Stages a change for the groups that watch its key. It is encoded at most twice: with and without
+    /// prev_kv.</summary>
     public void Stage(in Change change)
     {
         ReadOnlySpan<byte> key = change.Key.Span;
@@ -79,7 +79,7 @@ internal sealed class WatcherIndex(IHistory history)
         }
     }
 
-    /// <summary>The groups that have events staged; whoever takes them clears what is staged there.</summary>
+    /// <summary>Returns the groups that have staged events. The caller must clear those events.</summary>
     public List<WatchGroup> TakeStaged()
     {
         (_staged, _spare) = (_spare, _staged);

@@ -9,9 +9,9 @@ internal sealed class WatcherMail
     /// <summary>The store's revision when the last of the events was added.</summary>
     public long HeaderRevision { get; set; }
 
-    /// <summary>Whether the outbox has an item that stands for these events.</summary>
+    /// <summary>Whether this batch is in the outbox's queue.</summary>
     public bool IsQueued { get; set; }
 
-    /// <summary>How many notices the outbox had been given when that item was made.</summary>
+    /// <summary>The outbox's total notice count when this batch was queued.</summary>
     public long NoticesBefore { get; set; }
 }

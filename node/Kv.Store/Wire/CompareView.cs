@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>An encoded <c>Compare</c>, read in place. What it compares with counts only if it is of the kind that the
-/// target asks for; else it is 0, or empty.</summary>
+/// <summary>An encoded <c>Compare</c>, read in place. An operand that does not match the target is treated as 0 or
+/// empty.</summary>
 public readonly ref struct CompareView
 {
     private const int FirstOperandField = 4;

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>Encodes <c>mvccpb.KeyValue</c> as it is stored, hashed and answered with, byte for byte as etcd does:
-/// fields in ascending order, zeros left out.</summary>
+/// <summary>Encodes <c>mvccpb.KeyValue</c> for storage, hashing and responses. The bytes are identical to etcd's:
+/// fields in ascending order, zero values omitted.</summary>
 internal static class KeyValueCodec
 {
     private const int KeyField = 1;
@@ -32,10 +32,10 @@ internal static class KeyValueCodec
         Invariant.Require(writer.Written == destination.Length);
     }
 
-    /// <summary>What a deletion is stored as: the key alone.</summary>
+    /// <summary>The size of a stored tombstone, which holds only the key.</summary>
     public static int SizeOfTombstone(int keyLength) => ProtoWriter.SizeOfBytes(keyLength);
 
-    /// <summary>What watchers are told of a deletion: what is stored, followed by the revision.</summary>
+    /// <summary>The size of a delete event's KeyValue: the tombstone followed by mod_revision.</summary>
     public static int SizeOfDeletion(int keyLength, long modified) =>
         SizeOfTombstone(keyLength) + ProtoWriter.SizeOfNumber(modified);
 
@@ -46,6 +46,6 @@ internal static class KeyValueCodec
         writer.Number(ModifiedField, modified);
     }
 
-    /// <summary>Where the key begins in something encoded here that has one.</summary>
+    /// <summary>The offset of the key's bytes in an encoded KeyValue.</summary>
     public static int KeyOffset(int keyLength) => ProtoWriter.SizeOfBytes(keyLength) - keyLength;
 }

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>The messages of one repeated field, read in place; ends early at what is malformed, which a check of the
-/// whole has to find.</summary>
+/// <summary>Enumerates the messages of a repeated field in place. It stops silently at malformed input, so validate the
+/// enclosing message separately.</summary>
 public ref struct MessageList
 {
     private readonly int _field;

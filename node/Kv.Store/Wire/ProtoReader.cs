@@ -2,8 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Store;
 
-/// <summary>Reads the fields of a protobuf message in place. What is not well formed ends the message and is noted in
-/// <see cref="IsMalformed"/>, so readers need one check at their end and not one at each step.</summary>
+/// <summary>Reads protobuf fields in place. Malformed input ends the message and sets <see cref="IsMalformed"/>, so
+/// callers need only one check at the end.</summary>
 [SuppressMessage("Naming", "CA1720:Identifier contains type name",
     Justification = "They are named after the types of protobuf that they read.")]
 public ref struct ProtoReader(ReadOnlySpan<byte> message)
@@ -23,7 +23,7 @@ public ref struct ProtoReader(ReadOnlySpan<byte> message)
 
     public bool IsMalformed { get; private set; }
 
-    /// <summary>The number of the field that comes next.</summary>
+    /// <summary>The number of the field whose value is read next.</summary>
     public int Field { get; private set; }
 
     public bool MoveNext()

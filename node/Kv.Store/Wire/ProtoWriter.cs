@@ -1,8 +1,7 @@
 namespace Kv.Store;
 
-/// <summary>Writes protobuf fields into memory that was measured for them. As proto3 has it, numbers that are zero and
-/// bytes that are empty are left out, both when measuring and when writing. All field numbers here are below 16, so a
-/// tag is one byte.</summary>
+/// <summary>Writes protobuf fields into a buffer of precomputed size. As in proto3, zero numbers and empty bytes are
+/// omitted. Field numbers must be below 16, so that each tag is one byte.</summary>
 internal ref struct ProtoWriter(Span<byte> destination)
 {
     private const int BytesType = 2;
@@ -15,7 +14,7 @@ internal ref struct ProtoWriter(Span<byte> destination)
 
     public static int SizeOfBytes(int length) => length == 0 ? 0 : SizeOfMessage(length);
 
-    /// <summary>A field that is there even if it is empty.</summary>
+    /// <summary>The size of a message field, which is written even if it is empty.</summary>
     public static int SizeOfMessage(int length) => 1 + Kv.Store.Varint.Size((ulong)length) + length;
 
     public void Number(int field, long value)
@@ -35,14 +34,14 @@ internal ref struct ProtoWriter(Span<byte> destination)
         Written += value.Length;
     }
 
-    /// <summary>Tag and length of a field of which the content is written next.</summary>
+    /// <summary>Writes a field's tag and length. The caller writes the content next.</summary>
     public void Begin(int field, long length)
     {
         _destination[Written++] = (byte)((field << 3) | BytesType);
         Varint((ulong)length);
     }
 
-    /// <summary>The place for content that somebody else writes.</summary>
+    /// <summary>Reserves bytes for the caller to fill.</summary>
     public Span<byte> Take(int length)
     {
         Span<byte> taken = _destination.Slice(Written, length);

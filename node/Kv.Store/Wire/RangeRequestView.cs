@@ -33,7 +33,7 @@ public readonly ref struct RangeRequestView
 
     public bool HasFilter => (MinModRevision | MaxModRevision | MinCreateRevision | MaxCreateRevision) != 0;
 
-    /// <summary>Whether the answer is in another order than the keys'. A target other than the key without an order
+    /// <summary>Whether the result needs an order other than ascending by key. A non-key target without a sort order
     /// means ascending.</summary>
     public bool IsSorted => Target != SortTarget.Key || Order == SortOrder.Descend;
 

@@ -1,14 +1,14 @@
 namespace Kv.Store;
 
-/// <summary>What <c>ResponseHeader</c> says of the member that answers; the revision is the answer's own. The default
-/// stands for the headers inside a transaction's answer, which have nothing but the revision.</summary>
+/// <summary>The fields of <c>ResponseHeader</c> other than the revision. The default value is used inside transaction
+/// responses, whose headers have only the revision.</summary>
 public readonly record struct ReplyHeader(ulong ClusterId, ulong MemberId, ulong RaftTerm)
 {
     internal const int BytesMax = 2 + (4 * 11);
 
     private const int HeaderField = 1;
 
-    /// <summary>The size of the field of a response that holds the header.</summary>
+    /// <summary>The size of a response's header field, including its tag and length.</summary>
     internal int SizeOf(long revision) => ProtoWriter.SizeOfMessage(ContentSize(revision));
 
     internal void Write(ref ProtoWriter writer, long revision)

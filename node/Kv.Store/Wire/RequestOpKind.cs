@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-/// <summary>What a <c>RequestOp</c> asks for; the numbers are those of the fields.</summary>
+/// <summary>The type of a <c>RequestOp</c>. The values are its protobuf field numbers.</summary>
 public enum RequestOpKind
 {
     None = 0,

@@ -5,7 +5,7 @@ public readonly ref struct RequestOpView
 {
     public RequestOpKind Kind { get; init; }
 
-    /// <summary>The request of that kind, encoded.</summary>
+    /// <summary>The operation's encoded request.</summary>
     public ReadOnlySpan<byte> Request { get; init; }
 
     public static bool TryRead(ReadOnlySpan<byte> message, out RequestOpView operation)

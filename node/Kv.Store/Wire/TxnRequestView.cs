@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-/// <summary>An encoded <c>TxnRequest</c>, read in place: nothing is decoded before it is looked at.</summary>
+/// <summary>An encoded <c>TxnRequest</c>, decoded lazily and in place.</summary>
 public readonly ref struct TxnRequestView(ReadOnlySpan<byte> message)
 {
     private const int CompareField = 1;
@@ -9,16 +9,15 @@ public readonly ref struct TxnRequestView(ReadOnlySpan<byte> message)
 
     private readonly ReadOnlySpan<byte> _message = message;
 
-    /// <summary>Each a <see cref="CompareView"/>.</summary>
+    /// <summary>The comparisons. Read each with <see cref="CompareView"/>.</summary>
     public MessageList Compares => new(_message, CompareField);
 
-    /// <summary>Each a <see cref="RequestOpView"/>.</summary>
+    /// <summary>The operations of the success branch. Read each with <see cref="RequestOpView"/>.</summary>
     public MessageList Success => new(_message, SuccessField);
 
-    /// <summary>Each a <see cref="RequestOpView"/>.</summary>
+    /// <summary>The operations of the failure branch. Read each with <see cref="RequestOpView"/>.</summary>
     public MessageList Failure => new(_message, FailureField);
 
-    /// <summary>The operations to do when the comparisons came out so.</summary>
     public MessageList Branch(bool succeeded) => succeeded ? Success : Failure;
 
     /// <summary>Counts comparisons and operations of this level; false if the message is malformed.</summary>

@@ -2,8 +2,8 @@ using System.Numerics;
 
 namespace Kv.Store;
 
-/// <summary>Protobuf's numbers of variable length: seven bits a byte, lowest first, the high bit set on all but the
-/// last.</summary>
+/// <summary>Protobuf varints: seven bits per byte, least significant first, with the high bit set on all but the last
+/// byte.</summary>
 public static class Varint
 {
     public const int BytesMax = 10;
@@ -24,7 +24,7 @@ public static class Varint
         return written;
     }
 
-    /// <summary>How many bytes the number at the beginning takes; 0 if it does not end there.</summary>
+    /// <summary>Returns the length of the varint at the start of the span, or 0 if it is incomplete.</summary>
     public static int SizeOfNext(ReadOnlySpan<byte> source) =>
         source[..Math.Min(source.Length, BytesMax)].IndexOfAnyInRange((byte)0, (byte)0x7f) + 1;
 

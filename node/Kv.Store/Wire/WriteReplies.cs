@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-/// <summary>The encoded answers to puts and deletions.</summary>
+/// <summary>Encodes PutResponse and DeleteRangeResponse.</summary>
 internal static class WriteReplies
 {
     private const int PreviousField = 2;

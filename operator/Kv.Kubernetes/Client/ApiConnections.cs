@@ -6,9 +6,9 @@ using Kv.Kubernetes.Configuration;
 
 namespace Kv.Kubernetes.Client;
 
-/// <summary>The connections to the server. They are pinged while something waits on them, since a watch on a
-/// connection that was dropped without a word would wait for ever, and do not grow old, so that changes of DNS and of
-/// load balancers are seen. A client certificate belongs to a connection: a new one gets new connections.</summary>
+/// <summary>The pool of connections to the API server. Connections with pending requests are pinged, because a watch on
+/// a silently dropped connection would wait forever. Their lifetime is limited so that DNS and load balancer changes
+/// take effect. A new client certificate requires new connections.</summary>
 internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDisposable
 {
     private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(10);
@@ -26,8 +26,8 @@ internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDi
         {
             if (_invoker is null || !ReferenceEquals(_certificates, identity.Certificates))
             {
-                // The one before is not disposed: requests may still be under way on it. It closes its connections by
-                // itself as they fall idle.
+                // The previous invoker is not disposed because it may have requests in flight. It closes its
+                // connections when they become idle.
                 _invoker = new HttpMessageInvoker(CreateSockets(identity.Certificates));
                 _certificates = identity.Certificates;
             }

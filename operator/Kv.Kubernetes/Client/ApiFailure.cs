@@ -6,8 +6,8 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Client;
 
-/// <summary>Makes an exception of an answer that is none: the server sends a Status, what stands before it may send
-/// anything.</summary>
+/// <summary>Converts an error response to an exception. The API server sends a Status object, but a proxy in front of
+/// it may send any body.</summary>
 internal static class ApiFailure
 {
     private const int BodyBytesMax = 1 << 20;
@@ -41,7 +41,7 @@ internal static class ApiFailure
         }
         catch (JsonException)
         {
-            // Not from the API server; what it says is told below.
+            // The body is not from the API server; it is reported as plain text below.
         }
 
         if (status is not { Kind: "Status" })

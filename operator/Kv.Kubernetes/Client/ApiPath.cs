@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes.Client;
 
-/// <summary>Where things are in the API, relative to the server's URL.</summary>
+/// <summary>Builds API paths, relative to the server's URL.</summary>
 internal static class ApiPath
 {
     public static string OfVersion(EntityKind kind) =>
@@ -11,7 +11,8 @@ internal static class ApiPath
             ? $"{OfVersion(kind)}/{kind.Plural}"
             : $"{OfVersion(kind)}/namespaces/{Escape(@namespace)}/{kind.Plural}";
 
-    /// <exception cref="ArgumentException">There is no name: the path would be the list's.</exception>
+    /// <exception cref="ArgumentException">The name is empty, so the path would address the whole collection.
+    /// </exception>
     public static string OfObject(EntityKind kind, string? @namespace, string name, string? subresource = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -21,7 +22,7 @@ internal static class ApiPath
 
     private static string Escape(string segment)
     {
-        // A URI is normalised before it is sent, and these would be gone.
+        // URI normalization would remove these segments from the path.
         if (segment is "." or "..")
             throw new ArgumentException($"'{segment}' is not a valid object name.", nameof(segment));
         return Uri.EscapeDataString(segment);

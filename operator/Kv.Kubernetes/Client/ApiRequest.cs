@@ -2,14 +2,14 @@ using System.Text;
 
 namespace Kv.Kubernetes.Client;
 
-/// <summary>One request to the API, before it is sent: it may have to be sent again.</summary>
+/// <summary>Describes an API request, so that it can be sent more than once.</summary>
 internal sealed record ApiRequest(HttpMethod Method, string Path)
 {
     public const string Json = "application/json";
 
     private readonly StringBuilder _query = new();
 
-    /// <summary>For the metrics and messages: "get", "list", "watch", "create" ...</summary>
+    /// <summary>The verb used in metrics and messages, such as "get", "list", "watch" or "create".</summary>
     public required string Verb { get; init; }
 
     public ReadOnlyMemory<byte>? Body { get; init; }
@@ -18,16 +18,16 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
 
     public string Accept { get; init; } = Json;
 
-    /// <summary>Whether the answer goes on for as long as it likes: it has no deadline and does not count for the
-    /// rate.</summary>
+    /// <summary>Whether the response is an open-ended stream. Streams have no deadline and are not rate limited.
+    /// </summary>
     public bool IsStream { get; init; }
 
-    /// <summary>Whether to wait when the server says that it has no time, rather than to tell the caller.</summary>
+    /// <summary>Whether to wait and retry, instead of throwing, when the server reports overload.</summary>
     public bool RetriesWhenBusy { get; init; } = true;
 
     public string PathAndQuery => _query.Length == 0 ? Path : $"{Path}?{_query}";
 
-    /// <summary>Adds to the query what is not null.</summary>
+    /// <summary>Adds a query parameter unless its value is null.</summary>
     public ApiRequest With(string name, string? value)
     {
         if (value is not null)

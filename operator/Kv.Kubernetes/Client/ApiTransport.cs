@@ -6,11 +6,11 @@ using Kv.Kubernetes.Metrics;
 
 namespace Kv.Kubernetes.Client;
 
-/// <summary>Sends requests, and sends again those of which it is certain that nothing can happen twice:
+/// <summary>Sends requests, and retries them only when they cannot take effect twice:
 /// <code>
-/// 429, 503, 500 with Retry-After    any request, after that time: the server has not begun it
-/// 401                               any request, once, with a new credential
-/// no answer                         reads only; of a write nobody knows what became of it
+/// 429, 503, 500 with Retry-After    any request, after that delay: the server has not started it
+/// 401                               any request, once, with a refreshed credential
+/// no response                       reads only: the outcome of a write is unknown
 /// </code></summary>
 internal sealed class ApiTransport(
     KubernetesClientConfiguration config,
@@ -27,11 +27,12 @@ internal sealed class ApiTransport(
     private readonly TokenBucket _pace = new(config.QueriesPerSecond, config.Burst, time);
     private readonly string _host = config.Host.Authority;
 
-    /// <summary>For an answer that is one object.</summary>
+    /// <summary>Sends a request whose response is a single object.</summary>
     public Task<T> SendAsync<T>(ApiRequest request, CancellationToken cancelled) =>
         RepeatAsync(request, (response, limit) => ReadAsync<T>(request, response, limit), cancelled);
 
-    /// <summary>For an answer that goes on. Only its beginning has a deadline; it belongs to the caller.</summary>
+    /// <summary>Sends a request with a streaming response. The deadline covers only the start of the response. The
+    /// caller must dispose the response.</summary>
     public Task<HttpResponseMessage> OpenAsync(ApiRequest request, CancellationToken cancelled) =>
         RepeatAsync(request, static (response, _) => Task.FromResult(response), cancelled);
 
@@ -100,8 +101,8 @@ internal sealed class ApiTransport(
         }
         catch (OperationCanceledException late) when (!cancelled.IsCancellationRequested)
         {
-            // Our own limit, or one below: a connection that cannot be made in time is told as a cancellation too, and
-            // nobody who asks would take it for a failure.
+            // Both our request timeout and the connect timeout surface as cancellations, which callers would not treat
+            // as failures.
             string what = limit.IsCancellationRequested
                 ? $"timed out after {config.Timeout.TotalSeconds} s"
                 : "timed out before it could be sent";
@@ -144,7 +145,7 @@ internal sealed class ApiTransport(
         foreach ((string name, string value) in config.Impersonation)
             message.Headers.TryAddWithoutValidation(name, value);
 
-        // The name that TLS asks for and checks is taken from here; the API server does not care for it.
+        // TLS uses the Host header for SNI and certificate validation; the API server ignores it.
         if (config.TlsServerName is not null)
             message.Headers.Host = config.TlsServerName;
         if (request.Body is { } body)

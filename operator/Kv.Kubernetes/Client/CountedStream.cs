@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes.Client;
 
-/// <summary>A body that is being read, and how much of it has been.</summary>
+/// <summary>Wraps a response body and counts the bytes read.</summary>
 internal sealed class CountedStream(Stream inner) : Stream
 {
     public long Count { get; private set; }

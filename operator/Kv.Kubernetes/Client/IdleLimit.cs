@@ -2,11 +2,11 @@ using System.IO.Pipelines;
 
 namespace Kv.Kubernetes.Client;
 
-/// <summary>Ends a read that has waited too long for a byte: a connection that was dropped without a word looks like a
-/// server with nothing to say.</summary>
+/// <summary>Times out a read that receives no data, because a silently dropped connection looks the same as an idle
+/// server.</summary>
 internal sealed class IdleLimit(TimeSpan max, TimeProvider time)
 {
-    /// <exception cref="IOException">Nothing came for too long.</exception>
+    /// <exception cref="IOException">No data arrived within the timeout.</exception>
     public async ValueTask<ReadResult> WatchAsync(PipeReader pipe, CancellationToken cancelled)
     {
         using var limit = new CancellationTokenSource(max, time);

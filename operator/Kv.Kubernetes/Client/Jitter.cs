@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes.Client;
 
-/// <summary>Spreads in time what would otherwise happen to all at once. May be asked from any thread.</summary>
+/// <summary>Randomizes delays so that timers do not all fire at once. Thread-safe.</summary>
 public sealed class Jitter(Random random)
 {
     private readonly Lock _gate = new();
@@ -12,6 +12,6 @@ public sealed class Jitter(Random random)
             return least + ((most - least) * random.NextDouble());
     }
 
-    /// <summary>The given time, give or take a part of it.</summary>
+    /// <summary>The given duration, plus or minus a random amount up to the given fraction of it.</summary>
     public TimeSpan Around(TimeSpan middle, double part) => Between(middle * (1 - part), middle * (1 + part));
 }

@@ -1,15 +1,15 @@
 namespace Kv.Kubernetes.Client;
 
-/// <summary>Lets through so many in the long run, and a burst after a pause. Who comes too early is told for how long
-/// to wait, and has then already paid: so those who wait go in the order in which they came.</summary>
+/// <summary>Limits the average rate and allows a burst after an idle period. If the bucket is empty, the caller
+/// reserves a future token and gets the time to wait, so callers proceed in arrival order.</summary>
 internal sealed class TokenBucket(double perSecond, int burst, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private double _tokens = burst;
     private long _filledAt = time.GetTimestamp();
 
-    /// <summary>Takes a token, if need be one of the future.</summary>
-    /// <returns>How long to wait for it.</returns>
+    /// <summary>Takes a token, or reserves a future one if the bucket is empty.</summary>
+    /// <returns>How long to wait for the token.</returns>
     public TimeSpan Take()
     {
         lock (_gate)

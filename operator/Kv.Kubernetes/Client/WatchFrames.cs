@@ -8,7 +8,7 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Client;
 
-/// <summary>Reads the answer to a watch: one JSON object to a line, of any length.
+/// <summary>Reads a watch response, which has one JSON object of any length per line.
 /// <code>
 /// {"type":"ADDED","object":{...}}\n
 /// {"type":"BOOKMARK","object":{"metadata":{"resourceVersion":"12746"}}}\n
@@ -16,13 +16,14 @@ namespace Kv.Kubernetes.Client;
 /// </code></summary>
 internal static class WatchFrames
 {
-    /// <summary>Many times what etcd lets an object have.</summary>
+    /// <summary>Far above etcd's limit on the size of an object.</summary>
     private const int FrameBytesMax = 64 << 20;
 
-    /// <param name="idle">How long to wait for a byte, given to the reader anew before each.</param>
-    /// <param name="onUnreadable">Is told of objects that cannot be read; null if one such ends the watch.</param>
+    /// <param name="idle">The timeout for each read.</param>
+    /// <param name="onUnreadable">Called for objects that cannot be deserialized. If null, such an object ends the
+    /// watch.</param>
     /// <exception cref="KubernetesException">The server ended the watch with an error.</exception>
-    /// <exception cref="IOException">The connection was cut, or what came is not a watch.</exception>
+    /// <exception cref="IOException">The connection broke, or the response is not a watch stream.</exception>
     public static async IAsyncEnumerable<(WatchEventType Type, T Entity)> ReadAsync<T>(
         Stream stream,
         string request,
@@ -65,14 +66,14 @@ internal static class WatchFrames
             return true;
         }
 
-        // What stands at the end without a newline was cut off, or a server does not write one: parsing will tell.
+        // A last line without a newline may be complete or truncated; parsing it shows which.
         line = left;
         if (isOver)
             left = left.Slice(left.End);
         return isOver && line.Length > 0;
     }
 
-    /// <returns>Null for what is not to be told: an empty line, or an object that cannot be read.</returns>
+    /// <returns>Null for an empty line or an object that cannot be deserialized.</returns>
     private static (WatchEventType, T)? Parse<T>(
         ReadOnlySequence<byte> line, string request, Action<UnreadableObject>? onUnreadable)
         where T : class

@@ -3,16 +3,17 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>A client certificate and key in files. They are looked at again at most once a minute, so that a renewed
-/// pair is used for the connections made after it; a pair half written is left until it fits together.</summary>
+/// <summary>A client certificate and key read from files. The files are reread at most once a minute, so new
+/// connections use a renewed pair. A partly written pair is ignored until key and certificate match.</summary>
 public sealed class CertificateFileCredential(
     Func<(string Certificate, string Key)> read,
     TimeProvider time) : FileCredential(time)
 {
     private (string Certificate, string Key) _text;
 
-    /// <summary>The first certificate is the client's own, those after it lead to a root.</summary>
-    /// <exception cref="KubeConfigException">The texts are not PEM, or the key is another certificate's.</exception>
+    /// <summary>The first certificate is the client's; the rest are its chain.</summary>
+    /// <exception cref="KubeConfigException">The input is not PEM, or the key does not match the certificate.
+    /// </exception>
     internal static X509Certificate2Collection Load(string certificate, string key)
     {
         try

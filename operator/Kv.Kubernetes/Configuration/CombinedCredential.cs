@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>A user who has both a certificate and a token.</summary>
+/// <summary>A credential with both a certificate and a token.</summary>
 internal sealed class CombinedCredential(ICredential certificate, ICredential header) : ICredential
 {
     public async ValueTask<ClientIdentity> GetAsync(CancellationToken cancelled)

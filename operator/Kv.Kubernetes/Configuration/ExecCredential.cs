@@ -5,15 +5,15 @@ using Kv.Kubernetes.Json;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>A credential that a program of the user's prints (client.authentication.k8s.io v1 and v1beta1). It is kept
-/// until shortly before it expires, or until the server refuses it; requests that come meanwhile share one
-/// run.</summary>
+/// <summary>A credential printed by an exec plugin (client.authentication.k8s.io v1 and v1beta1). It is cached until
+/// shortly before it expires, or until the server rejects it. Concurrent requests share one run of the plugin.
+/// </summary>
 internal sealed class ExecCredential(ExecPlugin plugin, TimeProvider time) : ICredential, IDisposable
 {
-    /// <summary>A plugin may ask a far-away server, but not for ever.</summary>
+    /// <summary>Generous, because a plugin may call a remote server.</summary>
     private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(2);
 
-    /// <summary>A token that expires on the way is refused.</summary>
+    /// <summary>Tokens are refreshed early so that they do not expire while a request is in flight.</summary>
     private static readonly TimeSpan RefreshEarly = TimeSpan.FromSeconds(30);
 
     private readonly SemaphoreSlim _running = new(1);

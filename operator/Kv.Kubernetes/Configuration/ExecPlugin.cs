@@ -13,7 +13,7 @@ internal sealed record ExecPlugin(string ApiVersion, string Command, IReadOnlyLi
 
     public string? InstallHint { get; init; }
 
-    /// <summary>What the plugin is told of the cluster; null if it does not want to know.</summary>
+    /// <summary>Cluster information passed to the plugin; null unless provideClusterInfo is set.</summary>
     public JsonObject? Cluster { get; init; }
 
     /// <exception cref="KubeConfigException">The plugin cannot be run by this client.</exception>
@@ -34,7 +34,7 @@ internal sealed record ExecPlugin(string ApiVersion, string Command, IReadOnlyLi
                 $"The credential plugin {command} requires an interactive terminal, which is not available.");
         }
 
-        // As kubectl has it: a bare name is looked for on the PATH, a path starts at the file it stands in.
+        // As in kubectl: a bare name is looked up on the PATH, and a path is relative to the kubeconfig file.
         bool isPath = command.Contains(Path.DirectorySeparatorChar, StringComparison.Ordinal);
         return new ExecPlugin(exec.ApiVersion!, isPath ? Path.Combine(folder, command) : command, exec.Args ?? [])
         {

@@ -1,7 +1,7 @@
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>What something else keeps fresh in files. They are read again at most once a minute, and when the server
-/// has refused what they held.</summary>
+/// <summary>A credential in files that another process renews. The files are reread at most once a minute, and whenever
+/// the server rejects the credential.</summary>
 public abstract class FileCredential(TimeProvider time) : ICredential
 {
     private static readonly TimeSpan RereadEvery = TimeSpan.FromMinutes(1);
@@ -26,10 +26,10 @@ public abstract class FileCredential(TimeProvider time) : ICredential
             _readAt = time.GetTimestamp() - (long)(RereadEvery.TotalSeconds * time.TimestampFrequency);
     }
 
-    /// <summary>Called by one at a time. While the files are being replaced, <paramref name="known"/> is better than
-    /// none, and is what is returned if they cannot be read.</summary>
+    /// <summary>Never called concurrently. Returns <paramref name="known"/> if the files are unreadable, as they can be
+    /// while they are replaced.</summary>
     protected abstract ClientIdentity Read(ClientIdentity? known);
 
-    /// <summary>The files were read, and are left alone for a minute.</summary>
+    /// <summary>Records a successful read, so the files are not reread for a minute.</summary>
     protected void SetRead() => _readAt = time.GetTimestamp();
 }

@@ -20,7 +20,7 @@ public sealed class FixedCredential(ClientIdentity identity) : ICredential
 
     public void Reject(ClientIdentity identity)
     {
-        // There is no other: the next request says the same, and the refusal is told to whoever asked.
+        // There is nothing to refresh: the retry sends the same credential, and the caller gets the error.
     }
 
     internal static AuthenticationHeaderValue Bearer(string token) => new("Bearer", token);

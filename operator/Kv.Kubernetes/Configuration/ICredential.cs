@@ -3,18 +3,18 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>By what the client says who it is. It is asked before every request, so that tokens and certificates that
-/// expire can be replaced without a restart.</summary>
+/// <summary>Authenticates the client. It is queried before every request, so expiring tokens and certificates can be
+/// replaced without a restart.</summary>
 public interface ICredential
 {
-    /// <exception cref="KubeConfigException">The credential cannot be had.</exception>
+    /// <exception cref="KubeConfigException">The credential cannot be obtained.</exception>
     ValueTask<ClientIdentity> GetAsync(CancellationToken cancelled);
 
-    /// <summary>The server answered 401 to this: what is remembered must not be used again.</summary>
+    /// <summary>Invalidates a cached identity after the server answered 401 to it.</summary>
     void Reject(ClientIdentity identity);
 }
 
-/// <summary>What a request carries: a header, a certificate with its chain, both or nothing.</summary>
+/// <summary>The credentials of a request: a header, a certificate chain, both or neither.</summary>
 public sealed record ClientIdentity(AuthenticationHeaderValue? Header, X509Certificate2Collection? Certificates)
 {
     public static ClientIdentity Nobody { get; } = new(Header: null, Certificates: null);

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>A kubeconfig file as it is written.</summary>
+/// <summary>The contents of a kubeconfig file.</summary>
 internal sealed class KubeConfig
 {
     [JsonPropertyName("current-context")]
@@ -16,7 +16,8 @@ internal sealed class KubeConfig
     public List<KubeConfigEntry>? Contexts { get; set; }
 }
 
-/// <summary>A cluster, a user or a context, and its name: the three lists differ only in which part is there.</summary>
+/// <summary>A named cluster, user or context. All three lists use this type, each with a different property set.
+/// </summary>
 internal sealed class KubeConfigEntry
 {
     public string? Name { get; set; }
@@ -27,7 +28,7 @@ internal sealed class KubeConfigEntry
 
     public KubeConfigContext? Context { get; set; }
 
-    /// <summary>The folder of the file it came from: its relative paths start there.</summary>
+    /// <summary>The directory of the kubeconfig file, against which relative paths are resolved.</summary>
     [JsonIgnore]
     public string Folder { get; set; } = "";
 }

@@ -1,7 +1,7 @@
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>The configuration cannot be used: a file that is missing or wrong, a name that nothing has, a plugin that
-/// failed. The message says which, and what to do.</summary>
+/// <summary>The configuration is unusable: a file is missing or invalid, a name is undefined, or a plugin failed. The
+/// message gives the cause and the remedy.</summary>
 public sealed class KubeConfigException : Exception
 {
     public KubeConfigException(string message)

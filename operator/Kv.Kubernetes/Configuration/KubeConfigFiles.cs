@@ -4,13 +4,13 @@ using Kv.Kubernetes.Json;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>The kubeconfig files that hold together: of two entries of one name the one of the earlier file counts, as
-/// does its current context (as kubectl merges).</summary>
+/// <summary>Merges kubeconfig files as kubectl does: the earlier file wins for entries with the same name and for the
+/// current context.</summary>
 internal static class KubeConfigFiles
 {
     private static readonly JsonSerializerOptions Lenient = CreateLenient();
 
-    /// <summary>What KUBECONFIG lists, or the file in the home folder. Empty if neither exists.</summary>
+    /// <summary>The paths in KUBECONFIG, or else the file in the home directory. Empty if neither exists.</summary>
     public static IReadOnlyList<string> DefaultPaths()
     {
         string? listed = Environment.GetEnvironmentVariable("KUBECONFIG");
@@ -22,8 +22,8 @@ internal static class KubeConfigFiles
         return home.Length > 0 && File.Exists(path) ? [path] : [];
     }
 
-    /// <summary>A file of a list may be missing, as long as one is there.</summary>
-    /// <exception cref="KubeConfigException">None is there, or one cannot be read.</exception>
+    /// <summary>Loads the files, skipping missing ones.</summary>
+    /// <exception cref="KubeConfigException">All files are missing, or one cannot be read.</exception>
     public static KubeConfig Load(IReadOnlyList<string> paths)
     {
         string[] found = [.. paths.Where(File.Exists)];
@@ -75,7 +75,7 @@ internal static class KubeConfigFiles
         return options;
     }
 
-    /// <summary>A password of digits need not be quoted.</summary>
+    /// <summary>Reads any scalar as a string, so that a numeric password needs no quotes.</summary>
     private sealed class TextConverter : JsonConverter<string>
     {
         public override string? Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>

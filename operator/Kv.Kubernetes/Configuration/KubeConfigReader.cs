@@ -1,9 +1,9 @@
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>Makes a configuration of what a kubeconfig says of one context.</summary>
+/// <summary>Builds a client configuration from one context of a kubeconfig.</summary>
 internal static class KubeConfigReader
 {
-    /// <exception cref="KubeConfigException">A name leads nowhere, or something cannot be used.</exception>
+    /// <exception cref="KubeConfigException">A name is undefined, or a setting is invalid.</exception>
     public static KubernetesClientConfiguration Read(KubeConfig config, string? context, TimeProvider time)
     {
         string name = context ?? config.CurrentContext ?? "";
@@ -98,7 +98,7 @@ internal static class KubeConfigReader
 
     private static ICredential? HeaderOf(KubeConfigUser user, string folder, TimeProvider time)
     {
-        // The file is the fresher of the two (client-go).
+        // As in client-go, the token file wins over the inline token because it is more recent.
         if (!string.IsNullOrEmpty(user.TokenFile))
             return new TokenFileCredential(Path.Combine(folder, user.TokenFile), time);
         if (!string.IsNullOrEmpty(user.Token))

@@ -1,52 +1,50 @@
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>Where the API server is, how to know it, and who we are to it.</summary>
+/// <summary>The API server's address, the TLS settings to verify it, and the client's credentials.</summary>
 public sealed record KubernetesClientConfiguration
 {
     private const string DefaultAccountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
     private const string HostVariable = "KUBERNETES_SERVICE_HOST";
     private const string PortVariable = "KUBERNETES_SERVICE_PORT";
 
-    /// <summary>The URL of the server.</summary>
     public required Uri Host { get; init; }
 
-    /// <summary>The namespace for what names none.</summary>
+    /// <summary>The default namespace.</summary>
     public string Namespace { get; init; } = "default";
 
-    /// <summary>The context of the kubeconfig; null if it came from elsewhere.</summary>
+    /// <summary>The kubeconfig context; null if the configuration is not from a kubeconfig.</summary>
     public string? CurrentContext { get; init; }
 
-    /// <summary>Who may vouch for the server; null: whom the machine trusts.</summary>
+    /// <summary>The CAs that verify the server; null for the system's roots.</summary>
     public TrustRoots? Authorities { get; init; }
 
-    /// <summary>Whether the server's certificate is not looked at.</summary>
     public bool SkipTlsVerify { get; init; }
 
-    /// <summary>The name that the server's certificate must bear, if it is not the host's.</summary>
+    /// <summary>The name expected in the server's certificate, if it differs from the host name.</summary>
     public string? TlsServerName { get; init; }
 
     public Uri? Proxy { get; init; }
 
     public ICredential Credential { get; init; } = FixedCredential.Nobody;
 
-    /// <summary>Headers that ask the server to treat us as somebody else.</summary>
+    /// <summary>Headers that make requests run as another user.</summary>
     public IReadOnlyList<(string Name, string Value)> Impersonation { get; init; } = [];
 
-    /// <summary>How many requests a second are sent in the long run; watches do not count.</summary>
+    /// <summary>The sustained request rate. Watches do not count.</summary>
     public double QueriesPerSecond { get; init; } = 20;
 
     /// <summary>How many requests may be sent at once after a pause.</summary>
     public int Burst { get; init; } = 30;
 
-    /// <summary>How long a request, other than a watch or a log, may take with its answer.</summary>
+    /// <summary>The timeout for a request, including its response. Does not apply to watches and logs.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Whether this process runs in a pod with a service account.</summary>
     public static bool IsInCluster() => IsInCluster(DefaultAccountFolder, Environment.GetEnvironmentVariable);
 
-    /// <summary>What <c>KUBECONFIG</c> says, else the file in the home folder, else the pod's service
-    /// account.</summary>
-    /// <exception cref="KubeConfigException">There is none of these, or it cannot be used.</exception>
+    /// <summary>Uses <c>KUBECONFIG</c>, else the kubeconfig in the home directory, else the pod's service account.
+    /// </summary>
+    /// <exception cref="KubeConfigException">No usable configuration was found.</exception>
     public static KubernetesClientConfiguration BuildDefaultConfig()
     {
         var paths = KubeConfigFiles.DefaultPaths();
@@ -58,13 +56,13 @@ public sealed record KubernetesClientConfiguration
             "No cluster is configured: set KUBECONFIG, write ~/.kube/config, or run in a pod with a service account.");
     }
 
-    /// <summary>As the pod's service account. Its token is read again as the kubelet renews it.</summary>
-    /// <exception cref="KubeConfigException">This is not a pod, or it has no service account.</exception>
+    /// <summary>Uses the pod's service account. The token is reread as the kubelet renews it.</summary>
+    /// <exception cref="KubeConfigException">The process is not in a pod with a service account.</exception>
     public static KubernetesClientConfiguration InClusterConfig() =>
         InClusterConfig(DefaultAccountFolder, Environment.GetEnvironmentVariable, TimeProvider.System);
 
-    /// <param name="path">The file; null for what <c>KUBECONFIG</c> lists, else the one in the home folder.</param>
-    /// <param name="currentContext">The context; null for the file's own.</param>
+    /// <param name="path">The file; null to use <c>KUBECONFIG</c>, or else the file in the home directory.</param>
+    /// <param name="currentContext">The context; null for the file's current context.</param>
     /// <exception cref="KubeConfigException">The file cannot be used.</exception>
     public static KubernetesClientConfiguration BuildConfigFromConfigFile(
         string? path = null,

@@ -1,7 +1,7 @@
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>A token that something else keeps fresh in a file, as the kubelet does for service accounts. Read again at
-/// most once a minute, and when the server has refused it.</summary>
+/// <summary>A token in a file that another process renews, as the kubelet does for service accounts. The file is reread
+/// at most once a minute, and whenever the server rejects the token.</summary>
 public sealed class TokenFileCredential(string path, TimeProvider time) : FileCredential(time)
 {
     protected override ClientIdentity Read(ClientIdentity? known)

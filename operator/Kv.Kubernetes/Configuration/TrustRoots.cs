@@ -4,9 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>The authorities that may vouch for the API server, and none beside them: those that the machine trusts
-/// could vouch for anybody. A file is read again when a certificate does not fit, so that a rotated authority is found
-/// without a restart.</summary>
+/// <summary>The only CAs trusted for the API server. The system's roots are excluded because they could sign a
+/// certificate for any server. If verification fails, the CA file is reread, so a CA rotation needs no restart.
+/// </summary>
 public sealed class TrustRoots
 {
     private readonly Func<byte[]> _read;
@@ -34,12 +34,11 @@ public sealed class TrustRoots
         }
     }
 
-    /// <summary>The authorities, in PEM.</summary>
     public byte[] ReadPem() => _read();
 
     internal bool Accept(X509Certificate? certificate, X509Chain? sent, SslPolicyErrors errors)
     {
-        // Whose name it bears does not depend on who vouches for it.
+        // A missing certificate or a name mismatch is an error regardless of the CA.
         const SslPolicyErrors NeverAccepted =
             SslPolicyErrors.RemoteCertificateNotAvailable | SslPolicyErrors.RemoteCertificateNameMismatch;
         if ((errors & NeverAccepted) != 0 || certificate is not X509Certificate2 leaf)

@@ -7,14 +7,14 @@ public sealed class KubernetesEntityShortNamesAttribute(params string[] shortNam
     public IReadOnlyList<string> ShortNames => shortNames;
 }
 
-/// <summary>Groups of kinds that it is listed with, as <c>all</c>.</summary>
+/// <summary>The <c>kubectl get</c> categories of a kind, such as <c>all</c>.</summary>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class KubernetesEntityCategoriesAttribute(params string[] categories) : Attribute
 {
     public IReadOnlyList<string> Categories => categories;
 }
 
-/// <summary>A column of <c>kubectl get</c>; those of a priority above 0 only show with <c>-o wide</c>.</summary>
+/// <summary>A column of <c>kubectl get</c>. Columns with a priority above 0 appear only with <c>-o wide</c>.</summary>
 [AttributeUsage(AttributeTargets.Class, AllowMultiple = true)]
 public sealed class GenericAdditionalPrinterColumnAttribute(string jsonPath, string name, string type) : Attribute
 {
@@ -40,7 +40,7 @@ public sealed class ScaleSubresourceAttribute(string specReplicasPath, string st
     public string? LabelSelectorPath { get; init; }
 }
 
-/// <summary>A rule in CEL, and what a person is told whose object breaks it.</summary>
+/// <summary>A CEL validation rule and its error message.</summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Property, AllowMultiple = true)]
 public sealed class ValidationRuleAttribute(string rule, string message) : Attribute
 {
@@ -70,7 +70,7 @@ public sealed class PatternAttribute(string pattern) : Attribute
     public string Pattern => pattern;
 }
 
-/// <summary>Bounds of the length of a text; the upper one also bounds what a rule in CEL may cost.</summary>
+/// <summary>Length limits of a string. The maximum also bounds the estimated cost of CEL rules.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class LengthAttribute(int minimum, int maximum) : Attribute
 {
@@ -79,14 +79,14 @@ public sealed class LengthAttribute(int minimum, int maximum) : Attribute
     public int Maximum => maximum;
 }
 
-/// <summary>The most members that a list or map may have.</summary>
+/// <summary>The maximum number of items in a list or map.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class ItemsMaximumAttribute(int maximum) : Attribute
 {
     public int Maximum => maximum;
 }
 
-/// <summary>What the texts of a list have to look like, and how long they may be.</summary>
+/// <summary>The pattern and maximum length of each string in a list.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class ItemPatternAttribute(string pattern, int lengthMaximum) : Attribute
 {
@@ -95,13 +95,14 @@ public sealed class ItemPatternAttribute(string pattern, int lengthMaximum) : At
     public int LengthMaximum => lengthMaximum;
 }
 
-/// <summary>A list whose members are told apart by these fields.</summary>
+/// <summary>The fields that uniquely identify an item of a list.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class XListMapKeysAttribute(params string[] keys) : Attribute
 {
     public IReadOnlyList<string> Keys => keys;
 }
 
-/// <summary>What is below is not described: the API server checks it where it is used.</summary>
+/// <summary>Omits the property's contents from the schema. The API server validates them in the object they are copied
+/// into.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class PreserveUnknownFieldsAttribute : Attribute;

@@ -4,7 +4,7 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Crds;
 
-/// <summary>The CustomResourceDefinition of a C# type.</summary>
+/// <summary>Generates the CustomResourceDefinition for a C# type.</summary>
 public static class CrdGenerator
 {
     public static V1CustomResourceDefinition Of<TEntity>()
@@ -79,7 +79,7 @@ public static class CrdGenerator
         V1JSONSchemaProps schema = CrdSchema.Of(type);
         schema.Description = type.GetCustomAttribute<DescriptionAttribute>()?.Description;
 
-        // Every object has these; only the names of the fields are the API server's business.
+        // The API server defines these standard fields, so the schema only names them.
         schema.Properties!["apiVersion"] = new V1JSONSchemaProps { Type = "string" };
         schema.Properties["kind"] = new V1JSONSchemaProps { Type = "string" };
         schema.Properties["metadata"] = new V1JSONSchemaProps { Type = "object" };

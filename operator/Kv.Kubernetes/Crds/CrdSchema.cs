@@ -8,10 +8,10 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Crds;
 
-/// <summary>The structural schema of a C# type: what its properties, and the attributes on them, say.</summary>
+/// <summary>Builds the structural schema of a C# type from its properties and their attributes.</summary>
 public static class CrdSchema
 {
-    /// <summary>Quantities of embedded parts of Kubernetes' own objects.</summary>
+    /// <summary>The pattern for resource quantities in embedded Kubernetes types.</summary>
     private const string QuantityPattern =
         @"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))" +
         @"(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$";
@@ -126,7 +126,7 @@ public static class CrdSchema
             schema.Items!.Required = [.. (schema.Items.Required ?? []).Union(keys.Keys).Order(StringComparer.Ordinal)];
         }
 
-        // What the API server fills in is what the type has: one place says what a default is.
+        // The schema's default comes from the property initializer, so each default is defined once.
         if (property.IsDefined(typeof(DefaultAttribute)) && sample is not null)
             schema.DefaultProperty = DefaultOf(property.GetValue(sample));
         AddRules(schema, property);

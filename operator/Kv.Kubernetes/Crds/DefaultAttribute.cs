@@ -1,5 +1,5 @@
 namespace Kv.Kubernetes.Crds;
 
-/// <summary>The API server fills the field in with the value that a new object of the type has.</summary>
+/// <summary>Makes the property's initial value the default that the API server fills in.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class DefaultAttribute : Attribute;

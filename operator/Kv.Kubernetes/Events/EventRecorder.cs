@@ -6,9 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.Events;
 
-/// <summary>Tells, by way of the API, what was decided about an object and why, for whoever runs <c>kubectl
-/// describe</c>. It is never waited for, and may be lost: when more come than can be written, the newest are dropped
-/// and counted in the log.</summary>
+/// <summary>Publishes Kubernetes events, which show the operator's decisions in <c>kubectl describe</c>. Publishing
+/// never blocks. If the queue is full, new events are dropped and their count is logged.</summary>
 public sealed class EventRecorder : IAsyncDisposable
 {
     private const int WaitingMax = 1000;
@@ -23,8 +22,8 @@ public sealed class EventRecorder : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly Task _writing;
 
-    /// <param name="controller">Who tells, "kvoperator.io/kv-operator".</param>
-    /// <param name="instance">Which one of them, such as the pod's name.</param>
+    /// <param name="controller">The reporting controller, such as "kvoperator.io/kv-operator".</param>
+    /// <param name="instance">The reporting instance, such as the pod name.</param>
     public EventRecorder(
         IKubernetesClient client,
         string controller,
@@ -41,9 +40,9 @@ public sealed class EventRecorder : IAsyncDisposable
     /// <summary>Raised on the publisher's thread, whether or not the event can be written.</summary>
     public event Action<RecordedEvent>? Published;
 
-    /// <param name="reason">One word in CamelCase, documented: people alert on it.</param>
-    /// <param name="message">What happened to this object; cut at 1 kB.</param>
-    /// <param name="action">What was done, one word; the reason if there is no better one.</param>
+    /// <param name="reason">One CamelCase word. Document it, because users alert on it.</param>
+    /// <param name="message">The description; truncated to 1 kB.</param>
+    /// <param name="action">The action taken, in one word; defaults to the reason.</param>
     public void Publish(
         IKubernetesObject<V1ObjectMeta> entity,
         string reason,
@@ -60,7 +59,7 @@ public sealed class EventRecorder : IAsyncDisposable
             Log.EventLost(_logger, reason, entity.Name(), "the event queue is full");
     }
 
-    /// <summary>Writes what is left, but not for long.</summary>
+    /// <summary>Flushes queued events, with a timeout.</summary>
     public async ValueTask DisposeAsync()
     {
         if (!_waiting.Writer.TryComplete())
@@ -108,7 +107,7 @@ public sealed class EventRecorder : IAsyncDisposable
     }
 }
 
-/// <summary>One thing that was told.</summary>
+/// <summary>An event waiting to be written.</summary>
 public sealed record RecordedEvent(
     V1ObjectReference Regarding,
     string Reason,

@@ -4,10 +4,11 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Events;
 
-/// <summary>Writes events, and counts up the one that is there when the same is told again within six minutes, so that
-/// a fault that lasts for hours is one line and not a thousand. Normal events record decisions and are all
-/// written. Warnings can quote errors that differ each time, so for each object and reason there is a burst of them,
-/// and then one in five minutes (the numbers are client-go's).</summary>
+/// <summary>Writes events. If an event repeats within six minutes, the existing event's count is incremented, so a
+/// long-lasting fault shows as one line.
+///
+/// Normal events record decisions and are always written. Warnings can quote a different error each time, so they are
+/// rate limited per object and reason: a burst, then one every five minutes (client-go's values).</summary>
 internal sealed class EventSeries(IKubernetesClient client, string controller, string instance, TimeProvider time)
 {
     private const int KnownMax = 4096;
@@ -18,7 +19,7 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
     private readonly Dictionary<EventKey, Series> _known = [];
     private readonly Dictionary<string, TokenBucket> _budgets = [];
 
-    /// <returns>False if the object has had too many.</returns>
+    /// <returns>False if the rate limit dropped the event.</returns>
     public async Task<bool> WriteAsync(RecordedEvent told, CancellationToken cancelled)
     {
         Forget();
@@ -29,7 +30,7 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
             series.LastAt = time.GetTimestamp();
             if (await TryCountUpAsync(series, told.At, cancelled))
                 return true;
-            _known.Remove(key); // it has expired at the server
+            _known.Remove(key); // the event has expired on the server
         }
 
         if (told.Type == EventType.Warning && !BudgetOf($"{key.Uid} {key.Reason}").TryTake())
@@ -57,7 +58,7 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
     {
         Metadata =
         {
-            // As client-go names them: of the object and the time, so that no two are the same.
+            // As in client-go, the object name plus a timestamp makes the event name unique.
             Name = $"{told.Regarding.Name}.{told.At.Ticks.ToString("x", CultureInfo.InvariantCulture)}",
             NamespaceProperty = told.Regarding.NamespaceProperty ?? "default",
         },
@@ -76,7 +77,7 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
         if (!_budgets.TryGetValue(key, out var budget))
         {
             if (_budgets.Count >= KnownMax)
-                _budgets.Clear(); // rather a few events more than memory without end
+                _budgets.Clear(); // bounds memory, at the cost of a few extra events
             _budgets[key] = budget = new TokenBucket(PerSecondOfObject, BurstOfObject, time);
         }
 
@@ -88,7 +89,7 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
         foreach ((var key, var series) in _known)
         {
             if (time.GetElapsedTime(series.LastAt) >= SeriesGap)
-                _known.Remove(key); // allowed while walking
+                _known.Remove(key); // safe during enumeration
         }
 
         if (_known.Count >= KnownMax)

@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes.Hosting;
 
-/// <summary>What must be true of a healthy process, each by its name. A check says what is wrong, or null.</summary>
+/// <summary>Named health checks. Each returns a description of the problem, or null if healthy.</summary>
 public sealed class HealthChecks
 {
     private readonly Lock _gate = new();
@@ -12,7 +12,7 @@ public sealed class HealthChecks
             _checks.Add((name, check));
     }
 
-    /// <summary>All checks, a line each, as the API server answers the like: <c>[+]name ok</c>.</summary>
+    /// <summary>Runs all checks and reports one line each, in the API server's format: <c>[+]name ok</c>.</summary>
     public (bool IsHealthy, string Report) Run()
     {
         (string Name, Func<string?> Check)[] checks;

@@ -9,9 +9,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.Hosting;
 
-/// <summary>Runs controllers: the HTTP site first, then the informers, then, once the caches are filled and this
-/// process leads, the workers; and ends them in the reverse order. Informers are shared by all who want the same. A
-/// process that loses the lead ends: <see cref="RunAsync"/> throws.</summary>
+/// <summary>Hosts controllers. Starts the HTTP server, then the informers, and then the workers once the caches are
+/// synced and this process is the leader. Stops them in reverse order. Informers with the same options are shared. If
+/// leadership is lost, <see cref="RunAsync"/> throws and the process exits.</summary>
 public sealed class OperatorRuntime
 {
     private readonly IKubernetesClient _client;
@@ -45,16 +45,17 @@ public sealed class OperatorRuntime
             : null);
     }
 
-    /// <summary>What <c>/healthz</c> asks.</summary>
+    /// <summary>The checks for <c>/healthz</c>.</summary>
     public HealthChecks Live { get; } = new();
 
-    /// <summary>What <c>/readyz</c> asks.</summary>
+    /// <summary>The checks for <c>/readyz</c>.</summary>
     public HealthChecks Ready { get; } = new();
 
-    /// <summary>Ends when the workers have been let loose.</summary>
+    /// <summary>Completes when the workers have started.</summary>
     public Task Working => _working.Task;
 
-    /// <summary>The informer for these objects, one for all who ask alike. Only before the start.</summary>
+    /// <summary>Returns the shared informer for this kind and these options. Call only before the runtime starts.
+    /// </summary>
     public Informer<TEntity> GetInformer<TEntity>(InformerOptions options)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>
     {
@@ -71,10 +72,10 @@ public sealed class OperatorRuntime
         return informer;
     }
 
-    /// <summary>Adds a page to what is served beside the metrics. Only before the start.</summary>
+    /// <summary>Adds an HTTP page on the metrics address. Call only before the runtime starts.</summary>
     public void AddPage(string path, RequestDelegate page) => _pages.Add(path, page);
 
-    /// <summary>Adds a controller for the objects of a kind. Only before the start.</summary>
+    /// <summary>Adds a controller for a kind. Call only before the runtime starts.</summary>
     public Controller<TEntity> AddController<TEntity>(
         IEntityController<TEntity> implementation,
         ControllerOptions options,
@@ -99,11 +100,12 @@ public sealed class OperatorRuntime
         return controller;
     }
 
-    /// <summary>Runs until it is stopped.</summary>
-    /// <param name="electionClient">A client of its own for the lease, which must not wait behind others; null if
-    /// there is no election.</param>
-    /// <exception cref="LeadershipLostException">Another may lead; this process must end.</exception>
-    /// <exception cref="TimeoutException">The caches were not filled in time.</exception>
+    /// <summary>Runs until stopped.</summary>
+    /// <param name="electionClient">A separate client, so that lease renewals do not queue behind other requests; null
+    /// without leader election.</param>
+    /// <exception cref="LeadershipLostException">Another replica may be the leader; this process must exit.
+    /// </exception>
+    /// <exception cref="TimeoutException">The caches did not sync in time.</exception>
     public async Task RunAsync(IKubernetesClient? electionClient, CancellationToken stop)
     {
         var elector = CreateElector(electionClient);
@@ -119,13 +121,14 @@ public sealed class OperatorRuntime
                 return;
             }
 
-            // Whoever is the only one leads, so that alerts need not know how the operator is run.
+            // Without leader election the process still reports itself as leader, so the same alerts work in both
+            // modes.
             _metrics.LeaderElection.Set(_settings.Name, leads: true);
             await WorkAsync(election: null, informers, stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // Stopped before there was anything to end.
+            // Stopped during startup.
         }
         finally
         {
@@ -182,16 +185,16 @@ public sealed class OperatorRuntime
         finally
         {
             await holdStop.CancelAsync();
-            await election.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // told by what awaited it first
+            await election.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // reported by an earlier await
         }
 
-        // All work has ended, so the next may begin.
+        // All workers have stopped, so another replica may take over.
         using var limit = new CancellationTokenSource(_settings.LeaderElection!.RequestMax, _time);
         await elector.ReleaseAsync(limit.Token);
     }
 
-    /// <summary>Lets the workers work until it is stopped, the lead is lost, or something that must run has
-    /// ended.</summary>
+    /// <summary>Runs the workers until shutdown, loss of leadership, or the end of a required background task.
+    /// </summary>
     private async Task WorkAsync(Task? election, Task informers, CancellationToken stop)
     {
         using var workersStop = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -215,7 +218,7 @@ public sealed class OperatorRuntime
             throw;
         }
 
-        await first; // the failure, if it was one
+        await first; // rethrows the failure, if any
     }
 
     private sealed record RunningInformer(

@@ -3,26 +3,26 @@ using Kv.Kubernetes.LeaderElection;
 
 namespace Kv.Kubernetes.Hosting;
 
-/// <summary>How the operator's process is run.</summary>
+/// <summary>Settings of the operator process.</summary>
 public sealed record OperatorSettings
 {
     public required string Name { get; init; }
 
-    /// <summary>Null: there is only one process, and it works at once.</summary>
+    /// <summary>Null disables leader election, for a single replica.</summary>
     public LeaderElectionConfig? LeaderElection { get; init; }
 
-    /// <summary>Where to answer for health; null for nowhere.</summary>
+    /// <summary>The address of the health endpoints; null disables them.</summary>
     public IPEndPoint? HealthAddress { get; init; }
 
-    /// <summary>Where to serve metrics; null for beside health.</summary>
+    /// <summary>The address of the metrics endpoint; null to use the health address.</summary>
     public IPEndPoint? MetricsAddress { get; init; }
 
-    /// <summary>How long the caches may take to fill before the start has failed.</summary>
+    /// <summary>Startup fails if the caches have not synced within this time.</summary>
     public TimeSpan SyncMax { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>How long workers may take to end.</summary>
+    /// <summary>How long workers may take to stop.</summary>
     public TimeSpan StopMax { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>After how long without a word of the server an informer counts as stuck.</summary>
+    /// <summary>An informer counts as stuck after this long without contact with the server.</summary>
     public TimeSpan SilenceMax { get; init; } = TimeSpan.FromMinutes(15);
 }

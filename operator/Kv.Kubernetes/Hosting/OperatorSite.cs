@@ -7,15 +7,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.Hosting;
 
-/// <summary>What the operator serves over HTTP, for the kubelet and for Prometheus:
+/// <summary>The operator's HTTP endpoints for the kubelet and Prometheus:
 /// <code>
-/// /healthz   200 while the process is worth keeping: informers hear, the election turns
-/// /readyz    200 once the caches are filled, whether it leads or stands by
-/// /metrics   in the text format of Prometheus
+/// /healthz   200 unless an informer or the leader election loop is stuck
+/// /readyz    200 once the caches are synced, on both leader and standby
+/// /metrics   Prometheus text format
 /// </code>
-/// and, beside the metrics, the pages that the operator has. A check that fails is told in the body; <c>?verbose</c>
-/// tells all of them. Health and metrics may be on different addresses, so that metrics can be kept from the
-/// network.</summary>
+/// Extra pages are served on the metrics address. The body lists failed checks, or all checks with
+/// <c>?verbose</c>. Health and metrics may use different addresses, so that metrics need not be exposed.</summary>
 public sealed class OperatorSite : IAsyncDisposable
 {
     private const string PrometheusType = "text/plain; version=0.0.4; charset=utf-8";
@@ -24,16 +23,15 @@ public sealed class OperatorSite : IAsyncDisposable
 
     private OperatorSite(WebApplication app) => _app = app;
 
-    /// <summary>The addresses in use, of health and of metrics; where port 0 was asked for, with the port that was
-    /// found.</summary>
+    /// <summary>The bound health and metrics addresses, with port 0 replaced by the assigned port.</summary>
     public IReadOnlyList<Uri> Addresses => [.. _app.Urls.Select(each => new Uri(each))];
 
-    /// <param name="health">Where to answer for health and readiness.</param>
-    /// <param name="metrics">Where to answer for metrics; the same for both on one.</param>
-    /// <param name="live">What <c>/healthz</c> asks.</param>
-    /// <param name="ready">What <c>/readyz</c> asks.</param>
-    /// <param name="exporter">What <c>/metrics</c> shows.</param>
-    /// <param name="pages">Further pages beside the metrics, by their path; null for none.</param>
+    /// <param name="health">The address for liveness and readiness.</param>
+    /// <param name="metrics">The address for metrics; may equal the health address.</param>
+    /// <param name="live">The checks for <c>/healthz</c>.</param>
+    /// <param name="ready">The checks for <c>/readyz</c>.</param>
+    /// <param name="exporter">The source of <c>/metrics</c>.</param>
+    /// <param name="pages">Extra pages on the metrics address, by path; may be null.</param>
     public static async Task<OperatorSite> StartAsync(
         IPEndPoint health,
         IPEndPoint metrics,
@@ -55,7 +53,7 @@ public sealed class OperatorSite : IAsyncDisposable
         bool isShared = metrics.Equals(health);
         app.Run(context =>
         {
-            // Port 0 stands for any: then the two cannot be told apart, and both serve all.
+            // With port 0 the two listeners cannot be distinguished, so both serve every path.
             int port = context.Connection.LocalPort;
             bool servesHealth = isShared || health.Port == 0 || port == health.Port;
             bool servesMetrics = isShared || metrics.Port == 0 || port == metrics.Port;

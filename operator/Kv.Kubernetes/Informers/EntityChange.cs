@@ -1,16 +1,16 @@
 namespace Kv.Kubernetes.Informers;
 
-/// <summary>What happened to an object, as its informer saw it. Both states belong to the cache: whoever wants to
-/// change one makes a copy.</summary>
+/// <summary>A change seen by an informer. Both objects are shared with the cache; clone them before modifying them.
+/// </summary>
 /// <param name="Type">Added, modified or deleted.</param>
-/// <param name="Old">As it was before; null if it was not known.</param>
-/// <param name="New">As it is; of a deleted one, as it was last known.</param>
+/// <param name="Old">The previous state; null if the object was not cached.</param>
+/// <param name="New">The current state, or the last known state of a deleted object.</param>
 public sealed record EntityChange<TEntity>(WatchEventType Type, TEntity? Old, TEntity New)
 {
-    /// <summary>Whether a deletion was found out only by its absence: the state is then the last that was seen, not the
-    /// last there was.</summary>
+    /// <summary>Whether the deletion was inferred from the object's absence. If so, the reported state may be stale.
+    /// </summary>
     public bool IsTombstone { get; init; }
 
-    /// <summary>Whether nothing has happened: all objects are shown again from time to time.</summary>
+    /// <summary>Whether this is a periodic resync of an unchanged object.</summary>
     public bool IsResync { get; init; }
 }

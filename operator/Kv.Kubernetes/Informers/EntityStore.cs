@@ -2,7 +2,7 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Informers;
 
-/// <summary>Objects by key, and by the indexes that somebody has asked for. May be read from any thread.</summary>
+/// <summary>Stores objects by key and by registered indexes. May be read from any thread.</summary>
 internal sealed class EntityStore<TEntity>
     where TEntity : class, IKubernetesObject<V1ObjectMeta>
 {
@@ -59,7 +59,7 @@ internal sealed class EntityStore<TEntity>
         }
     }
 
-    /// <returns>What was there before.</returns>
+    /// <returns>The replaced object, or null.</returns>
     public TEntity? Put(TEntity entity)
     {
         var key = ObjectKey.Of(entity);
@@ -78,7 +78,7 @@ internal sealed class EntityStore<TEntity>
         }
     }
 
-    /// <returns>What was there.</returns>
+    /// <returns>The removed object, or null.</returns>
     public TEntity? Remove(ObjectKey key)
     {
         lock (_gate)

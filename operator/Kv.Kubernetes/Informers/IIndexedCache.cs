@@ -1,18 +1,17 @@
 namespace Kv.Kubernetes.Informers;
 
-/// <summary>The objects of a kind as they were when the server last said so, which may be a moment ago: good for
-/// noticing, not for deciding to destroy. What is in it is shared and must not be changed; see <see
-/// cref="Json.KubernetesJson.Clone{T}"/>.</summary>
+/// <summary>A cache of the objects of one kind. It may be stale, so do not base destructive decisions on it. Cached
+/// objects are shared and must not be modified; see <see cref="Json.KubernetesJson.Clone{T}"/>.</summary>
 public interface IIndexedCache<TEntity>
 {
-    /// <summary>Ends when the cache has been filled for the first time.</summary>
+    /// <summary>Completes when the cache is first filled.</summary>
     Task Synced { get; }
 
     TEntity? Get(ObjectKey key);
 
     IReadOnlyList<TEntity> List();
 
-    /// <summary>The objects that an index of that name puts under that key.</summary>
+    /// <summary>Looks up a key in the named index.</summary>
     /// <exception cref="KeyNotFoundException">There is no such index.</exception>
     IReadOnlyList<TEntity> ByIndex(string index, string key);
 }

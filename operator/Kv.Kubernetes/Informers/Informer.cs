@@ -7,17 +7,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.Informers;
 
-/// <summary>Keeps a copy of the objects of a kind, and tells of each change. It lists, and then watches from where the
-/// list was made:
+/// <summary>Caches the objects of one kind and notifies listeners of changes. It lists, then watches from the list's
+/// resource version:
 /// <code>
 ///            ┌──────────── the watch is too old (410) ───────────┐
 ///            ▼                                                   │
-///          list ── resource version ──► watch ── events and bookmarks move the version on
+///          list ── resource version ──► watch ── events and bookmarks advance the version
 ///            ▲                            ▲ │
-///            │ before the first list      └─┴─ an end, a cut, silence: watch from the last version
+///            │ before the first list      └─┴─ closed, broken or idle: resume from the last version
 /// </code>
-/// What a list shows is compared with what was known: changes that no watch has seen are told like the others, and
-/// objects that are gone are told as deleted. Resource versions are compared for equality only.</summary>
+/// Each list is compared with the cache, so changes and deletions that the watch missed are also reported.
+/// Resource versions are compared for equality only.</summary>
 public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     where TEntity : class, IKubernetesObject<V1ObjectMeta>
 {
@@ -59,12 +59,11 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
 
     public Task Synced => _synced.Task;
 
-    /// <summary>How long ago the server last answered a list or sent anything on a watch; of several namespaces, for
-    /// the one that has waited longest. A watch is renewed, and bookmarks come, within minutes: an hour means that
-    /// something is stuck.</summary>
+    /// <summary>Time since the server last answered a list or sent data on a watch; the longest across namespaces.
+    /// Watch renewals and bookmarks occur every few minutes, so an hour means that the informer is stuck.</summary>
     public TimeSpan SinceContact => _time.GetElapsedTime(_contactAt.Values.Min());
 
-    /// <summary>Each is followed by itself; null stands for all.</summary>
+    /// <summary>Each namespace has its own list and watch; null means all namespaces.</summary>
     private IReadOnlyList<string?> Namespaces =>
         _options.Namespaces.Count == 0 ? [null] : [.. _options.Namespaces];
 
@@ -74,18 +73,18 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
 
     public IReadOnlyList<TEntity> ByIndex(string index, string key) => _store.ByIndex(index, key);
 
-    /// <summary>An object is found under all the keys that <paramref name="keysOf"/> gives for it.</summary>
+    /// <summary>Indexes each object under all keys that <paramref name="keysOf"/> returns for it.</summary>
     public void AddIndex(string name, Func<TEntity, IEnumerable<string>> keysOf) => _store.AddIndex(name, keysOf);
 
-    /// <summary>Tells of all changes to come, one after the other; the cache shows each already. What listens must not
-    /// wait.</summary>
+    /// <summary>Registers a listener for future changes. It is called for one change at a time, after the cache is
+    /// updated, and must not block.</summary>
     public void OnChange(Action<EntityChange<TEntity>> listener)
     {
         lock (_telling)
             _listeners.Add(listener);
     }
 
-    /// <summary>Follows the objects until it is stopped.</summary>
+    /// <summary>Lists and watches until stopped.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         var tasks = Namespaces.Select(each => FollowAsync(each, stop)).ToList();
@@ -125,7 +124,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
                         Skip(unreadable);
                     },
                     stop);
-                OnContact(@namespace); // the server has ended it, so it is there
+                OnContact(@namespace); // a clean end of the watch shows that the server is reachable
                 if (!wasWorthwhile)
                     await RestAsync(pause, "the watch closed immediately", stop);
             }
@@ -187,7 +186,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
         }
     }
 
-    /// <param name="unreadable">What is there too, though in a state that nobody can tell.</param>
+    /// <param name="unreadable">Objects that exist but could not be deserialized.</param>
     private void Replace(string? @namespace, KubernetesList<TEntity> list, HashSet<ObjectKey> unreadable)
     {
         OnContact(@namespace);
@@ -206,7 +205,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
         }
     }
 
-    /// <summary>What cannot be read stays as it was last known until it can be, or is gone.</summary>
+    /// <summary>An unreadable object keeps its last cached state until it becomes readable or is deleted.</summary>
     private void Skip(UnreadableObject unreadable)
     {
         Log.Unreadable(_logger, Name, unreadable.Key, unreadable.Why);
@@ -230,7 +229,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
 
     private void Put(TEntity entity)
     {
-        // A large part of most objects, and of no use to any reader.
+        // Managed fields are large, and no reader of the cache uses them.
         entity.Metadata.ManagedFields = null;
         var known = _store.Get(ObjectKey.Of(entity));
         if (known is not null && known.Uid() != entity.Uid())

@@ -1,9 +1,10 @@
 namespace Kv.Kubernetes.Informers;
 
-/// <summary>Which objects an informer follows.</summary>
+/// <summary>Selects the objects that an informer watches.</summary>
 public sealed record InformerOptions
 {
-    /// <summary>One list and watch for each; empty for all namespaces, which needs the right to see them all.</summary>
+    /// <summary>Each namespace gets its own list and watch. Empty means all namespaces, which needs cluster-wide
+    /// permissions.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];
 
     public string? LabelSelector { get; init; }
@@ -13,7 +14,7 @@ public sealed record InformerOptions
     /// <inheritdoc cref="ListOptions.MetadataOnly"/>
     public bool MetadataOnly { get; init; }
 
-    /// <summary>How often all objects are shown again, give or take a tenth. A safety net only; null for
-    /// never.</summary>
+    /// <summary>How often all objects are redelivered to listeners as a safety net, with 10% jitter. Null disables
+    /// resync.</summary>
     public TimeSpan? ResyncEvery { get; init; } = TimeSpan.FromHours(10);
 }

@@ -2,8 +2,8 @@ using Kv.Kubernetes.Client;
 
 namespace Kv.Kubernetes.Informers;
 
-/// <summary>How long to leave the server in peace after a failure: longer each time, and short again once things have
-/// gone well for a while (the numbers are client-go's).</summary>
+/// <summary>The backoff before reconnecting. It grows with each failure and resets after a period without failures
+/// (client-go's values).</summary>
 internal sealed class ReconnectPause(TimeProvider time, Jitter jitter)
 {
     private static readonly TimeSpan First = TimeSpan.FromSeconds(0.8);

@@ -3,7 +3,7 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Informers;
 
-/// <summary>Where one informer is in one namespace: the resource version that it has seen all up to, if any.</summary>
+/// <summary>Lists and watches one namespace for an informer, and tracks the last resource version seen.</summary>
 internal sealed class Reflector<TEntity>(
     IKubernetesClient client,
     InformerOptions options,
@@ -12,14 +12,14 @@ internal sealed class Reflector<TEntity>(
     Jitter jitter)
     where TEntity : class, IKubernetesObject<V1ObjectMeta>
 {
-    // Servers are spared if watches do not end all at once (client-go and kubectl choose likewise).
+    // Watch timeouts are randomized to spread reconnects, as in client-go and kubectl.
     private static readonly TimeSpan WatchLeast = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan WatchMost = TimeSpan.FromMinutes(10);
 
-    /// <summary>How much longer than it was asked to last a watch may be silent before it counts as dead.</summary>
+    /// <summary>A watch counts as dead if it is silent for its requested timeout plus this margin.</summary>
     private static readonly TimeSpan IdleGrace = TimeSpan.FromSeconds(30);
 
-    /// <summary>A watch that ends sooner, and has brought nothing, is not one.</summary>
+    /// <summary>A watch that ends sooner than this without any event counts as failed.</summary>
     private static readonly TimeSpan WorthwhileAfter = TimeSpan.FromSeconds(1);
 
     private string? _version;
@@ -27,11 +27,11 @@ internal sealed class Reflector<TEntity>(
 
     public bool NeedsList => _version is null;
 
-    /// <param name="skip">Is told of what cannot be read.</param>
-    /// <param name="stop">Gives it up.</param>
+    /// <param name="skip">Called for objects that cannot be deserialized.</param>
+    /// <param name="stop">Cancels the request.</param>
     public async Task<KubernetesList<TEntity>> ListAsync(Action<UnreadableObject> skip, CancellationToken stop)
     {
-        // Without a resource version, so that the answer is not older than what a lost watch has shown.
+        // Pass no resource version, so that the list cannot be older than events already seen.
         var list = await client.ListAllAsync<TEntity>(
             new ListOptions
             {
@@ -46,7 +46,7 @@ internal sealed class Reflector<TEntity>(
         return list;
     }
 
-    /// <returns>Whether it lasted, or brought anything.</returns>
+    /// <returns>Whether the watch delivered an event or lasted long enough to count as successful.</returns>
     public async Task<bool> WatchAsync(
         Action<WatchEventType, TEntity> apply, Action<UnreadableObject> skip, CancellationToken stop)
     {
@@ -85,8 +85,8 @@ internal sealed class Reflector<TEntity>(
         return hasSeen || time.GetElapsedTime(start) >= WorthwhileAfter;
     }
 
-    /// <summary>Lets the next turn list. If even the watch from a fresh list is too old, there should be a
-    /// pause.</summary>
+    /// <summary>Forces a relist. If even the watch after a fresh list has expired, the caller should back off.
+    /// </summary>
     public ForgetOutcome Forget()
     {
         _version = null;
@@ -100,6 +100,6 @@ internal enum ForgetOutcome
 {
     First,
 
-    /// <summary>No watch has brought anything since the last time.</summary>
+    /// <summary>No watch has delivered an event since the previous relist.</summary>
     Again,
 }

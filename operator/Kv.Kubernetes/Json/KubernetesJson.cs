@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Kubernetes.Json;
 
-/// <summary>How objects are written for, and read from, the API.</summary>
+/// <summary>JSON serialization of API objects.</summary>
 public static class KubernetesJson
 {
     /// <summary>Schemas of custom resources nest deeper than the serializer's own limit of 64.</summary>
@@ -30,7 +30,7 @@ public static class KubernetesJson
     public static JsonNode SerializeToNode<T>(T value) =>
         JsonSerializer.SerializeToNode(value, Options) ?? throw new JsonException("Expected an object, got null.");
 
-    /// <summary>A copy that shares nothing with the original: what is in a cache belongs to all its readers.</summary>
+    /// <summary>Makes a deep copy. Cached objects are shared, so clone them before modifying them.</summary>
     public static T Clone<T>(T value) => Deserialize<T>(SerializeToUtf8Bytes(value));
 
     private static JsonSerializerOptions Create()

@@ -6,15 +6,15 @@ using YamlDotNet.RepresentationModel;
 
 namespace Kv.Kubernetes.Json;
 
-/// <summary>Reads YAML as JSON, which is all that the API means by YAML. What is not quoted and looks like a number,
-/// true, false or null is one; everything else is a text.</summary>
+/// <summary>Converts YAML to JSON; the API uses only the JSON-compatible subset. Unquoted numbers, booleans and null
+/// keep their type. All other scalars are strings.</summary>
 public static class KubernetesYaml
 {
-    /// <summary>Aliases may be repeated, and so a short text may stand for a very long one.</summary>
+    /// <summary>Limits alias expansion, which can turn a short input into a huge document.</summary>
     private const int NodesMax = 200_000;
 
-    /// <summary>The documents of a text, less those that are empty.</summary>
-    /// <exception cref="FormatException">The text is not YAML; the message says where.</exception>
+    /// <summary>Converts all non-empty documents.</summary>
+    /// <exception cref="FormatException">The YAML is invalid; the message gives the position.</exception>
     public static IReadOnlyList<JsonNode> ToJson(string yaml)
     {
         try
@@ -31,8 +31,8 @@ public static class KubernetesYaml
         }
     }
 
-    /// <summary>The one document of a text.</summary>
-    /// <exception cref="FormatException">The text is not YAML, or not of this type.</exception>
+    /// <summary>Deserializes a single YAML document.</summary>
+    /// <exception cref="FormatException">The YAML is invalid or does not match the type.</exception>
     public static T Deserialize<T>(string yaml, JsonSerializerOptions? options = null)
     {
         if (ToJson(yaml) is not [var document])
@@ -101,7 +101,7 @@ public static class KubernetesYaml
     {
         number = 0;
 
-        // Only what starts as a number: "Infinity" and the like are texts, and JSON could not say them.
+        // Values such as "Infinity" stay strings, because JSON has no number for them.
         return (char.IsAsciiDigit(text[0]) || text[0] is '-' or '+' or '.')
             && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out number)
             && double.IsFinite(number);

@@ -4,8 +4,8 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Json;
 
-/// <summary>An object of a list or a watch; or, if it does not fit its type, which one it is and why. So one that
-/// somebody wrote badly is missed by itself, and not all others with it.</summary>
+/// <summary>An item of a list or watch: either the object, or its identity and deserialization error. This keeps one
+/// malformed object from failing the whole response.</summary>
 [JsonConverter(typeof(ReadableItemConverter))]
 internal sealed record ReadableItem<T>(T? Entity, UnreadableObject? Failure)
     where T : class;
@@ -45,7 +45,7 @@ internal sealed class ReadableItemConverter : JsonConverterFactory
             JsonSerializer.Serialize(writer, value.Entity, options);
     }
 
-    /// <summary>As much of an object as tells which one it is.</summary>
+    /// <summary>Only the fields that identify an object.</summary>
     private sealed class Named
     {
         public V1ObjectMeta Metadata { get; set; } = new();

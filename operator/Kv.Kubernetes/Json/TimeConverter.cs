@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Kubernetes.Json;
 
-/// <summary>The API's Time: RFC 3339 in UTC, whole seconds when written, any number of digits of a second when
-/// read.</summary>
+/// <summary>Converts the API's Time (RFC 3339 in UTC). Writes whole seconds and reads any number of fractional digits.
+/// </summary>
 public sealed class TimeConverter : JsonConverter<DateTime>
 {
     public override DateTime Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
@@ -14,7 +14,7 @@ public sealed class TimeConverter : JsonConverter<DateTime>
     public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) =>
         writer.WriteStringValue(ToText(value));
 
-    /// <summary>The time as the API writes it; one of no known kind counts as local.</summary>
+    /// <summary>Formats a time for the API. DateTimeKind.Unspecified is treated as local time.</summary>
     public static string ToText(DateTime time) =>
         time.ToUniversalTime().ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 

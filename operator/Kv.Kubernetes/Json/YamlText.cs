@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Kubernetes.Json;
 
-/// <summary>Writes JSON as YAML that people read: block style, two spaces, and quotes only where a text could be
-/// taken for something else.</summary>
+/// <summary>Writes JSON as readable YAML: block style, two-space indentation, and quotes only around ambiguous strings.
+/// </summary>
 public static partial class YamlText
 {
     public static string Write(JsonNode node)
@@ -66,8 +66,7 @@ public static partial class YamlText
         ? text
         : JsonSerializer.Serialize(text, KubernetesJson.Options);
 
-    /// <summary>What begins with a letter, a slash or an underscore and holds nothing that YAML gives a meaning to.
-    /// </summary>
+    /// <summary>Matches strings that start with a letter, slash or underscore and contain no YAML syntax.</summary>
     [GeneratedRegex(@"^[A-Za-z_/][A-Za-z0-9_./ ,;()%+=<>*-]*(?<! )$")]
     private static partial Regex Plain();
 

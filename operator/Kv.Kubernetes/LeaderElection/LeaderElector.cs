@@ -5,10 +5,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.LeaderElection;
 
-/// <summary>Sees to it that one of several processes works. A Lease says who; its holder renews it, and the others
-/// take it when it has not changed for as long as it is good for. That time is taken by our own clock from when we saw
-/// the change: the holder's clock, which wrote the times in it, may be any other. Every write says which state it
-/// replaces, so of two who try at once one fails.</summary>
+/// <summary>Elects one active process with a Lease. The holder renews the Lease; other candidates take it once it has
+/// not changed for the lease duration.
+///
+/// That duration is measured on the local clock from when the change was observed, because the holder's clock may be
+/// skewed. Every write carries a resource version, so only one of two concurrent attempts succeeds.</summary>
 public sealed class LeaderElector(
     IKubernetesClient client,
     LeaderElectionConfig config,
@@ -23,21 +24,22 @@ public sealed class LeaderElector(
     private readonly string _name = $"{config.LeaseNamespace}/{config.LeaseName}";
     private V1Lease? _observed;
     private long _observedAt;
-    private long _renewedAt; // when what took or renewed it was sent: the others may have seen it from then on
+    private long _renewedAt; // send time of the last successful write: the earliest that others can see it
     private long _turnAt = NotYet;
     private volatile bool _leads;
 
-    /// <summary>Whether we led when we last looked, and may still.</summary>
+    /// <summary>Whether this process held the lease at the last check and the lease cannot have expired since.
+    /// </summary>
     public bool IsLeader => _leads && SinceRenewal < config.LeaseDuration;
 
-    /// <summary>How long ago the election last made a turn: if it hangs, nobody renews.</summary>
+    /// <summary>Time since the last attempt to acquire or renew. Detects a stuck election loop.</summary>
     public TimeSpan SinceTurn => Interlocked.Read(ref _turnAt) is var turnAt && turnAt == NotYet
-        ? TimeSpan.Zero // an election that has not begun does not hang
+        ? TimeSpan.Zero // not started yet, so not stuck
         : time.GetElapsedTime(turnAt);
 
     private TimeSpan SinceRenewal => time.GetElapsedTime(Interlocked.Read(ref _renewedAt));
 
-    /// <summary>Waits until we lead.</summary>
+    /// <summary>Waits until this process is the leader.</summary>
     public async Task AcquireAsync(CancellationToken stop)
     {
         metrics.LeaderElection.Set(config.LeaseName, leads: false);
@@ -48,15 +50,15 @@ public sealed class LeaderElector(
         Log.LeaseTaken(logger, _name, config.Identity);
     }
 
-    /// <summary>Renews until it is stopped.</summary>
-    /// <exception cref="LeadershipLostException">Another took it, or it could not be renewed in time.</exception>
+    /// <summary>Renews the lease until stopped.</summary>
+    /// <exception cref="LeadershipLostException">Another process took the lease, or renewal timed out.</exception>
     public async Task HoldAsync(CancellationToken stop)
     {
         while (true)
         {
             await PauseAsync(stop);
 
-            // One request that is not answered must leave time for another.
+            // A request that times out must leave time for a retry.
             var left = config.RenewDeadline - SinceRenewal;
             var most = left < config.RequestMax ? left : config.RequestMax;
             if (most > TimeSpan.Zero && await TryWithinAsync(most, stop))
@@ -73,7 +75,8 @@ public sealed class LeaderElector(
         }
     }
 
-    /// <summary>Lets the others lead at once. Only after all work has ended.</summary>
+    /// <summary>Releases the lease so that another process can take over at once. Call only after all work has stopped.
+    /// </summary>
     public async Task ReleaseAsync(CancellationToken cancelled)
     {
         if (!_leads || _observed is not { } lease)
@@ -116,7 +119,8 @@ public sealed class LeaderElector(
         Interlocked.Exchange(ref _turnAt, time.GetTimestamp());
         try
         {
-            // What we wrote last is what is there, unless somebody was quicker; then the server says so.
+            // Fast path: renew without reading first. If another process changed the lease, the server reports a
+            // conflict.
             if (_leads && _observed is not null && await TryRenewAsync(_observed, cancelled))
                 return true;
 

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>What controller-runtime counts of its controllers.</summary>
+/// <summary>The controller metrics of controller-runtime.</summary>
 internal sealed class ControllerMetrics(Meter meter)
 {
     private static readonly double[] Seconds =

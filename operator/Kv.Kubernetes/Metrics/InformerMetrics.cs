@@ -3,8 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>Whether the informers hear anything: one that lists and watches in vain looks just like a quiet
-/// cluster.</summary>
+/// <summary>Metrics of informer activity. Without them, a failing informer looks like an idle cluster.</summary>
 internal sealed class InformerMetrics
 {
     private readonly ConcurrentDictionary<string, Func<(int Objects, TimeSpan SinceContact)>> _informers = new();

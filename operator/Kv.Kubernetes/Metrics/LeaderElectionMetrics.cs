@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>What client-go counts of leader election.</summary>
+/// <summary>The leader election metrics of client-go.</summary>
 internal sealed class LeaderElectionMetrics
 {
     private readonly ConcurrentDictionary<string, bool> _leads = new();
@@ -22,7 +22,7 @@ internal sealed class LeaderElectionMetrics
 
     public void Set(string name, bool leads) => _leads[name] = leads;
 
-    /// <summary>A renewal had to read the lease first.</summary>
+    /// <summary>Counts an attempt that had to read the lease first.</summary>
     public void CountSlowPath(string name) => _slow.Add(1, Tag(name));
 
     private static KeyValuePair<string, object?> Tag(string name) => new("name", name);

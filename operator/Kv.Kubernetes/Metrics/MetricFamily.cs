@@ -4,10 +4,10 @@ using System.Text;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>What one instrument has measured, by labels.</summary>
+/// <summary>The series of one instrument, keyed by labels.</summary>
 internal sealed class MetricFamily
 {
-    // Some thousand clusters, by their names and conditions; beyond that memory is worth more.
+    // Bounds memory. Enough for a few thousand clusters, labelled by name and condition.
     private const int SeriesMax = 10_000;
     private static readonly double[] DefaultBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
@@ -20,7 +20,7 @@ internal sealed class MetricFamily
     private MetricFamily(Instrument instrument, string kind, bool adds, double[]? bounds) =>
         (_instrument, _kind, _adds, _bounds) = (instrument, kind, adds, bounds);
 
-    /// <returns>Null for an instrument of a kind that has no place in the text.</returns>
+    /// <returns>Null if the instrument type is not supported.</returns>
     public static MetricFamily? TryCreate(Instrument instrument) => instrument switch
     {
         Histogram<double> histogram => new MetricFamily(
@@ -35,7 +35,8 @@ internal sealed class MetricFamily
         _ => null,
     };
 
-    /// <summary>What is observed is observed anew: a series that is no longer told of is gone.</summary>
+    /// <summary>Clears an observable instrument before collection, so that series it no longer reports disappear.
+    /// </summary>
     public void BeginObservation()
     {
         if (_instrument.IsObservable)
@@ -120,7 +121,7 @@ internal sealed class MetricFamily
         ? "+Inf"
         : value.ToString("R", CultureInfo.InvariantCulture);
 
-    /// <summary>A value, or of a histogram the sum and how many fell into each bucket.</summary>
+    /// <summary>One series: a value, or a histogram's sum and bucket counts.</summary>
     private sealed class Series(long[] buckets)
     {
         public double Value { get; set; }

@@ -2,18 +2,17 @@ using System.Diagnostics.Metrics;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>Listens to meters and writes what they have measured in the text format of Prometheus. Instruments carry
-/// their Prometheus names. A series more than an instrument may have is not kept: names of objects do not belong in
-/// labels.</summary>
+/// <summary>Exports meters in the Prometheus text format. Instruments are named with their Prometheus names. Series
+/// beyond an instrument's limit are dropped, so avoid object names in labels.</summary>
 public sealed class MetricsExporter : IDisposable
 {
-    // Held while others are asked what they observe, so never by them.
+    // Held while the callbacks of observable instruments run, so they must never take it.
     private readonly Lock _writing = new();
     private readonly Lock _gate = new();
     private readonly SortedDictionary<string, MetricFamily> _families = new(StringComparer.Ordinal);
     private readonly MeterListener _listener = new();
 
-    /// <param name="isWanted">Which meters.</param>
+    /// <param name="isWanted">Selects the meters to export.</param>
     public MetricsExporter(Func<Meter, bool> isWanted)
     {
         _listener.InstrumentPublished = (instrument, listener) =>
@@ -30,8 +29,8 @@ public sealed class MetricsExporter : IDisposable
         _listener.Start();
     }
 
-    /// <summary>What has been measured, and what is observed now. One at a time: an observation begins with nothing,
-    /// and another that began in the middle of it would take away what it has.</summary>
+    /// <summary>Collects and formats all metrics. Calls are serialized, because each starts by clearing the observable
+    /// series and would erase the values of a concurrent call.</summary>
     public string Write()
     {
         lock (_writing)

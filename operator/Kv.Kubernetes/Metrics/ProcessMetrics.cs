@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>What every exporter of Prometheus tells of its process.</summary>
+/// <summary>The standard Prometheus process metrics.</summary>
 internal static class ProcessMetrics
 {
     public static void Create(Meter meter)

@@ -4,10 +4,10 @@ using Kv.Kubernetes.Client;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>What client-go counts of its requests.</summary>
+/// <summary>The request metrics of client-go.</summary>
 internal sealed class RestClientMetrics(Meter meter)
 {
-    /// <summary>client-go's word for a request that had no answer.</summary>
+    /// <summary>client-go's code label for a request without a response.</summary>
     private const string NoAnswer = "<error>";
 
     private static readonly double[] Seconds =

@@ -2,9 +2,8 @@ using System.Diagnostics.Metrics;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>All that the client and the runtime count, under the names that controller-runtime and client-go gave
-/// them, so that the dashboards and alerts made for those work. One meter for a process; tests have one
-/// each.</summary>
+/// <summary>The metrics of the client and the runtime. They use the names from controller-runtime and client-go, so
+/// existing dashboards and alerts work. There is one meter per process, or per test.</summary>
 public sealed class RuntimeMetrics : IDisposable
 {
     public const string MeterName = "Kv.Kubernetes";
@@ -13,7 +12,7 @@ public sealed class RuntimeMetrics : IDisposable
     {
         Meter = new Meter(MeterName);
 
-        // Before there is any instrument, so that no series misses its first zero.
+        // Create the exporter before any instrument, so that it records the initial zeros.
         Exporter = new MetricsExporter(meter => ReferenceEquals(meter, Meter));
         RestClient = new RestClientMetrics(Meter);
         Queues = new WorkQueueMetrics(Meter);
@@ -23,10 +22,10 @@ public sealed class RuntimeMetrics : IDisposable
         ProcessMetrics.Create(Meter);
     }
 
-    /// <summary>Whoever has figures of its own makes its instruments here.</summary>
+    /// <summary>Other components create their instruments on this meter.</summary>
     public Meter Meter { get; }
 
-    /// <summary>Writes all that is measured on <see cref="Meter"/> for Prometheus.</summary>
+    /// <summary>Exports <see cref="Meter"/> for Prometheus.</summary>
     public MetricsExporter Exporter { get; }
 
     internal RestClientMetrics RestClient { get; }

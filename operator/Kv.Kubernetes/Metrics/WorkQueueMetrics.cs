@@ -3,8 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>What client-go counts of its work queues. What is true at a moment is asked of the queues when somebody
-/// looks.</summary>
+/// <summary>The work queue metrics of client-go. Gauges are read from the queues at scrape time.</summary>
 internal sealed class WorkQueueMetrics
 {
     private static readonly double[] Seconds = [1e-8, 1e-7, 1e-6, 1e-5, 1e-4, 1e-3, 1e-2, 1e-1, 1, 10, 100, 1000];
@@ -37,7 +36,7 @@ internal sealed class WorkQueueMetrics
             description: "Seconds spent so far on the oldest item that is still being processed.");
     }
 
-    /// <summary>Starts all series of a queue at 0, so that a first increase can be seen as one.</summary>
+    /// <summary>Starts all series of a queue at 0, so that Prometheus sees the first increase.</summary>
     public void Track(string name, IQueueGauges queue)
     {
         _queues[name] = queue;
@@ -61,12 +60,12 @@ internal sealed class WorkQueueMetrics
         _queues.Select(each => new Measurement<T>(read(each.Value), Tags(each.Key)));
 }
 
-/// <summary>What is true of a queue at a moment.</summary>
+/// <summary>The current gauge values of a queue.</summary>
 internal interface IQueueGauges
 {
     int Depth { get; }
 
-    /// <summary>The work under way, added up.</summary>
+    /// <summary>The total running time of the items in progress.</summary>
     TimeSpan UnfinishedWork { get; }
 
     TimeSpan LongestRunning { get; }

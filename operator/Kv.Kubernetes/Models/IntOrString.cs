@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Kubernetes.Models;
 
-/// <summary>A number, or a text such as "25%" or the name of a port.</summary>
+/// <summary>A number, or a string such as "25%" or a port name.</summary>
 [JsonConverter(typeof(IntOrStringConverter))]
 public sealed record IntOrString
 {
@@ -21,10 +21,10 @@ public sealed record IntOrString
 
     public bool IsInt => _number is not null;
 
-    /// <summary>The number, if it is one; null for a text, even one of digits.</summary>
+    /// <summary>Null if the value is a string, even a string of digits.</summary>
     public long? Number => _number;
 
-    /// <summary>The text, or the number written out.</summary>
+    /// <summary>The string, or the number formatted as a string.</summary>
     public string Value => _text;
 
     public static implicit operator IntOrString(int number) => new((long)number);

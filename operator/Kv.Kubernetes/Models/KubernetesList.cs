@@ -7,7 +7,7 @@ public sealed class KubernetesList<T> : KubernetesObject, IMetadata<V1ListMeta>,
 
     public V1ListMeta Metadata { get; set; } = new();
 
-    /// <summary>Never null, though some servers write an empty list so.</summary>
+    /// <summary>Never null, although some servers send null for an empty list.</summary>
     public IList<T> Items
     {
         get => _items;

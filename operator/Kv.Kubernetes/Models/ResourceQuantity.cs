@@ -5,9 +5,8 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Kubernetes.Models;
 
-/// <summary>An amount as the API writes it: "500m", "1e3", "1Ki". The text is kept as it came and read when its value
-/// is asked for, so that one odd amount does not make a whole list unreadable. Two are equal if their values are: the
-/// server rewrites "1024Mi" as "1Gi".</summary>
+/// <summary>A Kubernetes quantity such as "500m", "1e3" or "1Ki". It is parsed lazily, so one malformed quantity does
+/// not make a whole list unreadable. Equality is by value, because the server rewrites "1024Mi" as "1Gi".</summary>
 [JsonConverter(typeof(ResourceQuantityConverter))]
 public sealed class ResourceQuantity(string value) : IEquatable<ResourceQuantity>, IComparable<ResourceQuantity>
 {
@@ -18,7 +17,7 @@ public sealed class ResourceQuantity(string value) : IEquatable<ResourceQuantity
         ("E", 1e18m),
     ];
 
-    /// <summary>The amount as it was written.</summary>
+    /// <summary>The original text.</summary>
     public string Value { get; } = value;
 
     public static implicit operator ResourceQuantity(string value) => new(value);
@@ -35,25 +34,25 @@ public sealed class ResourceQuantity(string value) : IEquatable<ResourceQuantity
 
     public static bool operator >=(ResourceQuantity left, ResourceQuantity right) => left.CompareTo(right) >= 0;
 
-    /// <exception cref="FormatException">The text is not an amount, or larger than can be counted (7.9e28).</exception>
+    /// <exception cref="FormatException">The text is not a quantity, or exceeds the range of decimal (7.9e28).
+    /// </exception>
     public decimal ToDecimal() =>
         TryRead(Value, out decimal amount)
             ? amount
             : throw new FormatException($"'{Value}' is not a quantity such as 500m, 2 or 1Gi.");
 
-    /// <summary>The amount as whole units, rounded up, as schedulers and quotas count.</summary>
-    /// <exception cref="FormatException">The text is not an amount.</exception>
-    /// <exception cref="OverflowException">The amount is larger than 2^63-1.</exception>
+    /// <summary>The value rounded up to whole units, as in the scheduler and in quotas.</summary>
+    /// <exception cref="FormatException">The text is not a quantity.</exception>
+    /// <exception cref="OverflowException">The value exceeds 2^63-1.</exception>
     public long ToInt64() => decimal.ToInt64(Math.Ceiling(ToDecimal()));
 
-    /// <summary>Whether the text is an amount.</summary>
     public static bool TryParse(string? text, out ResourceQuantity? quantity)
     {
         quantity = text is not null && TryRead(text, out _) ? new ResourceQuantity(text) : null;
         return quantity is not null;
     }
 
-    /// <exception cref="FormatException">One of the two is not an amount.</exception>
+    /// <exception cref="FormatException">Either value is not a valid quantity.</exception>
     public int CompareTo(ResourceQuantity? other) => other is null ? 1 : ToDecimal().CompareTo(other.ToDecimal());
 
     public bool Equals(ResourceQuantity? other)
@@ -77,7 +76,7 @@ public sealed class ResourceQuantity(string value) : IEquatable<ResourceQuantity
         const NumberStyles Plain = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint;
         amount = 0;
 
-        // "1E" is an exa, "1E3" a thousand: a suffix is only one if nothing follows it.
+        // A suffix counts only at the end of the text: "1E" is one exa, but "1E3" is 1000.
         foreach ((string suffix, decimal factor) in Suffixes)
         {
             if (!text.EndsWith(suffix, StringComparison.Ordinal))

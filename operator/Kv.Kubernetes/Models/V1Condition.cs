@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes.Models;
 
-/// <summary>A condition as custom resources have them (metav1.Condition).</summary>
+/// <summary>A status condition (metav1.Condition).</summary>
 public sealed class V1Condition : ApiModel
 {
     public string Type { get; set; } = "";
@@ -10,7 +10,7 @@ public sealed class V1Condition : ApiModel
 
     public long? ObservedGeneration { get; set; }
 
-    /// <summary>When <see cref="Status"/> last became another, not when it was last written.</summary>
+    /// <summary>When <see cref="Status"/> last changed, not when it was last written.</summary>
     public DateTime LastTransitionTime { get; set; }
 
     public string Reason { get; set; } = "";

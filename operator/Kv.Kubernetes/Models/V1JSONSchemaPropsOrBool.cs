@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Kubernetes.Models;
 
-/// <summary>What <c>additionalProperties</c> may be: a schema, or whether any are allowed.</summary>
+/// <summary>The value of <c>additionalProperties</c>: a schema or a boolean.</summary>
 [JsonConverter(typeof(SchemaOrBoolConverter))]
 public sealed record V1JSONSchemaPropsOrBool(V1JSONSchemaProps? Schema, bool Allows)
 {

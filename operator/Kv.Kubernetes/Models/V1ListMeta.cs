@@ -6,7 +6,7 @@ public sealed class V1ListMeta : ApiModel
 {
     public string? ResourceVersion { get; set; }
 
-    /// <summary>What to send to get the next page; null or empty on the last.</summary>
+    /// <summary>The token for the next page; null or empty on the last page.</summary>
     [JsonPropertyName("continue")]
     public string? ContinueProperty { get; set; }
 

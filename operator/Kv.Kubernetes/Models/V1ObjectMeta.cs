@@ -13,7 +13,7 @@ public sealed class V1ObjectMeta : ApiModel
 
     public string? Uid { get; set; }
 
-    /// <summary>The server's mark of this state of the object: to be compared for equality only.</summary>
+    /// <summary>An opaque version. Compare it for equality only.</summary>
     public string? ResourceVersion { get; set; }
 
     /// <summary>Counts the changes of the spec.</summary>

@@ -3,18 +3,18 @@ using Kv.Kubernetes.Json;
 
 namespace Kv.Kubernetes.Models;
 
-/// <summary>A change to an object, and how it is to be read.</summary>
+/// <summary>A patch document and its type.</summary>
 public sealed class V1Patch(JsonNode content, V1Patch.PatchType type)
 {
     public enum PatchType
     {
-        /// <summary>RFC 6902: a list of operations, all or none of which happen.</summary>
+        /// <summary>RFC 6902: a list of operations, applied atomically.</summary>
         JsonPatch,
 
         /// <summary>RFC 7386: the fields to set; null removes one; lists are replaced.</summary>
         MergePatch,
 
-        /// <summary>Built-in kinds only: as a merge, but lists are merged by their keys.</summary>
+        /// <summary>Like a merge patch, but lists are merged by key. Built-in kinds only.</summary>
         StrategicMergePatch,
 
         /// <summary>Server-side apply: all the fields that one manager owns.</summary>
@@ -33,6 +33,6 @@ public sealed class V1Patch(JsonNode content, V1Patch.PatchType type)
         _ => "application/apply-patch+yaml", // JSON is YAML
     };
 
-    /// <summary>Sets the fields that this object has.</summary>
+    /// <summary>Creates a merge patch that sets the given fields.</summary>
     public static V1Patch Merge<T>(T fields) => new(KubernetesJson.SerializeToNode(fields), PatchType.MergePatch);
 }

@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes.Models;
 
-/// <summary>What the API answers when there is no object to answer with: above all, an error.</summary>
+/// <summary>The API's response when there is no object to return, usually an error.</summary>
 public sealed class V1Status : KubernetesObject, IMetadata<V1ListMeta>
 {
     public V1ListMeta Metadata { get; set; } = new();

@@ -1,17 +1,17 @@
 namespace Kv.Kubernetes.Queues;
 
-/// <summary>Keys that are due later, each once, at the earliest time that was asked for. One timer serves them
-/// all.</summary>
+/// <summary>Holds keys to be enqueued later. Each key is held once, with its earliest requested time. All keys share
+/// one timer.</summary>
 internal sealed class DelayedKeys<TKey> : IDisposable
     where TKey : notnull
 {
-    /// <summary>A timer cannot wait for longer than some weeks. One that rings for nothing is set again.</summary>
+    /// <summary>A timer cannot wait longer than a few weeks, so a long delay is split into several waits.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromDays(1);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<TKey, DateTimeOffset> _due = [];
 
-    // May hold times that an earlier one has taken the place of; the dictionary tells.
+    // May contain entries superseded by an earlier due time; _due is authoritative.
     private readonly PriorityQueue<TKey, DateTimeOffset> _order = new();
     private readonly Action<TKey> _add;
     private readonly TimeProvider _time;
@@ -28,7 +28,7 @@ internal sealed class DelayedKeys<TKey> : IDisposable
         _timer = time.CreateTimer(_ => Ring(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    // Counted from our own start by the clock that never jumps.
+    // Based on the monotonic clock, so changes to the system time have no effect.
     private DateTimeOffset Now => _start + _time.GetElapsedTime(_startTimestamp);
 
     public void Add(TKey key, TimeSpan delay)
@@ -81,7 +81,7 @@ internal sealed class DelayedKeys<TKey> : IDisposable
         {
             if (_due.TryGetValue(key, out var current) && current == due)
             {
-                // Timers may ring a little early by their own coarse clock.
+                // Add 1 ms, because timers use a coarse clock and may fire slightly early.
                 var wait = due - Now + TimeSpan.FromMilliseconds(1);
                 _timer.Change(TimeSpan.FromTicks(Math.Clamp(wait.Ticks, 0, WaitMax.Ticks)), Timeout.InfiniteTimeSpan);
                 return;

@@ -2,17 +2,18 @@ using Kv.Kubernetes.Metrics;
 
 namespace Kv.Kubernetes.Queues;
 
-/// <summary>Keys that need work. A key that is added while it waits is there once; one that is added while it is being
-/// worked on is there again once that work ends. So no two workers ever hold one key, and no change that came during
-/// the work is missed. A key may also be added for later: of several times the earliest counts, and work in between
-/// does not cancel it. There are never more keys than objects, which bounds the queue.</summary>
+/// <summary>A queue of keys to reconcile. Adding a key that is already queued has no effect. A key added while it is
+/// being processed is queued again afterwards. So two workers never hold the same key, and no change is missed.
+///
+/// A key can also be added with a delay: the earliest time wins, and processing the key in between does not cancel it.
+/// The queue's size is bounded by the number of objects.</summary>
 public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     where TKey : notnull
 {
     private readonly Lock _gate = new();
     private readonly Queue<TKey> _ready = new();
-    private readonly Dictionary<TKey, long> _dirty = []; // since when
-    private readonly Dictionary<TKey, long> _working = []; // since when
+    private readonly Dictionary<TKey, long> _dirty = []; // value: when it was added
+    private readonly Dictionary<TKey, long> _working = []; // value: when work started
     private readonly Dictionary<TKey, int> _failures = [];
     private readonly DelayedKeys<TKey> _delayed;
     private readonly SemaphoreSlim _available = new(0);
@@ -71,7 +72,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         }
     }
 
-    /// <summary>Adds the key after a while, or earlier if that has been asked for before.</summary>
+    /// <summary>Adds the key after a delay. If it is already scheduled, the earlier time wins.</summary>
     public void AddAfter(TKey key, TimeSpan delay)
     {
         if (delay <= TimeSpan.Zero)
@@ -80,8 +81,8 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
             _delayed.Add(key, delay);
     }
 
-    /// <summary>Adds a key whose work has failed, after a time that grows with the failures.</summary>
-    /// <returns>That time.</returns>
+    /// <summary>Requeues a failed key with exponential backoff.</summary>
+    /// <returns>The delay.</returns>
     public TimeSpan AddRateLimited(TKey key)
     {
         TimeSpan delay;
@@ -100,14 +101,14 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         return delay;
     }
 
-    /// <summary>The next failure of this key is its first again.</summary>
+    /// <summary>Resets the key's backoff.</summary>
     public void Forget(TKey key)
     {
         lock (_gate)
             _failures.Remove(key);
     }
 
-    /// <summary>Waits for a key. Whoever takes it says <see cref="Done"/> in the end, whatever happens.</summary>
+    /// <summary>Waits for a key. The caller must call <see cref="Done"/> afterwards, even on failure.</summary>
     public async Task<TKey> TakeAsync(CancellationToken stop)
     {
         await _available.WaitAsync(stop);
@@ -121,7 +122,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         }
     }
 
-    /// <exception cref="InvalidOperationException">Nobody works on this key.</exception>
+    /// <exception cref="InvalidOperationException">The key is not being processed.</exception>
     public void Done(TKey key)
     {
         lock (_gate)

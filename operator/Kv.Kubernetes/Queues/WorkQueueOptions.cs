@@ -1,10 +1,10 @@
 namespace Kv.Kubernetes.Queues;
 
-/// <summary>How long a key that failed has to wait: twice as long each time, for ever.</summary>
+/// <summary>The backoff for failed keys. The delay doubles up to a maximum, and retries never stop.</summary>
 public sealed record WorkQueueOptions
 {
     public TimeSpan BackoffFirst { get; init; } = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>What is broken for hours is looked at again within this, once whatever was wrong is gone.</summary>
+    /// <summary>Kept short, so that a key is retried soon after a long-lasting fault is fixed.</summary>
     public TimeSpan BackoffMax { get; init; } = TimeSpan.FromMinutes(1);
 }

@@ -3,11 +3,11 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>Which changes are worth a pass.</summary>
+/// <summary>Filters that decide which changes trigger a reconcile.</summary>
 public static class ChangeFilters
 {
-    /// <summary>What people do to an object: its spec, labels, annotations and deletion. What the operator itself
-    /// writes, its status, is not worth another pass over it.</summary>
+    /// <summary>Accepts changes to the spec, labels, annotations and deletion state. Ignores status updates, which the
+    /// operator writes itself.</summary>
     public static bool ByIntent<TEntity>(EntityChange<TEntity> change)
         where TEntity : IKubernetesObject<V1ObjectMeta>
     {
@@ -20,7 +20,7 @@ public static class ChangeFilters
             || !AreEqual(old.Annotations, now.Annotations);
     }
 
-    /// <summary>Everything.</summary>
+    /// <summary>Accepts every change.</summary>
     public static bool Any<TEntity>(EntityChange<TEntity> change)
         where TEntity : IKubernetesObject<V1ObjectMeta> => change is not null;
 

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>Turns changes of objects into passes over keys: what its informers see goes into a queue, from which
-/// workers take. A key that fails is tried again for ever.</summary>
+/// <summary>Queues the keys of changed objects and runs the workers that reconcile them. Failed keys are retried
+/// indefinitely.</summary>
 public sealed class Controller<TEntity> : IController, IDisposable
     where TEntity : class, IKubernetesObject<V1ObjectMeta>
 {
@@ -37,21 +37,21 @@ public sealed class Controller<TEntity> : IController, IDisposable
 
     public string Name => _options.Name;
 
-    /// <summary>Asks for a pass over an object though nothing of Kubernetes has changed.</summary>
+    /// <summary>Requests a reconcile without a change in Kubernetes.</summary>
     public void Enqueue(ObjectKey key) => _queue.Add(key);
 
-    /// <summary>Asks for a pass because something has changed. While nobody works nothing is kept: work begins with all
-    /// objects, and a process that stands by for months would keep the name of each that ever was.</summary>
+    /// <summary>Enqueues a changed object. Changes are ignored until the workers start: startup enqueues all objects
+    /// anyway, and a standby replica would accumulate keys without limit.</summary>
     internal void OnChange(ObjectKey key)
     {
         if (_hasBegun)
             _queue.Add(key);
     }
 
-    /// <summary>Works until it is stopped, and returns when the last worker has ended.</summary>
+    /// <summary>Runs until stopped, and returns when all workers have exited.</summary>
     public Task RunAsync(CancellationToken stop)
     {
-        _hasBegun = true; // before it is looked what there is, so that nothing falls in between
+        _hasBegun = true; // set before listing, so that no change is missed
         foreach (var key in _reconciler.Begin())
             _queue.Add(key);
         return WorkAllAsync(stop);
@@ -62,7 +62,7 @@ public sealed class Controller<TEntity> : IController, IDisposable
     private Task WorkAllAsync(CancellationToken stop) =>
         Task.WhenAll(Enumerable.Range(0, _options.Workers).Select(_ => Task.Run(() => WorkAsync(stop), stop)))
             .ContinueWith(
-                static ended => ended.IsFaulted ? ended : Task.CompletedTask, // cancelled is how it ends
+                static ended => ended.IsFaulted ? ended : Task.CompletedTask, // cancellation is the normal exit
                 CancellationToken.None,
                 TaskContinuationOptions.ExecuteSynchronously,
                 TaskScheduler.Default)
@@ -104,7 +104,7 @@ public sealed class Controller<TEntity> : IController, IDisposable
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // Whoever is next will look at it again: all keys are new to a new process.
+            // Shutting down. The next process reconciles every key at startup.
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
@@ -148,7 +148,7 @@ public sealed class Controller<TEntity> : IController, IDisposable
 
     private void OnFailure(ObjectKey key, ReconciliationResult<TEntity> result)
     {
-        // Whoever says when to come back knows better than the back-off.
+        // An explicit requeue delay overrides the backoff.
         if (result.RequeueAfter is not { } delay)
         {
             Fail(key, result.ErrorMessage ?? "");

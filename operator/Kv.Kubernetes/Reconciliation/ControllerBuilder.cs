@@ -4,7 +4,7 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>Says what a controller is to look at, beside the objects it is for.</summary>
+/// <summary>Configures a controller's finalizers and the additional objects that it watches.</summary>
 public sealed class ControllerBuilder<TEntity>
     where TEntity : class, IKubernetesObject<V1ObjectMeta>
 {
@@ -14,20 +14,20 @@ public sealed class ControllerBuilder<TEntity>
 
     internal ControllerBuilder(OperatorRuntime runtime) => _runtime = runtime;
 
-    /// <summary>Which changes of the objects themselves are worth a pass.</summary>
+    /// <summary>Selects which changes to the controller's own objects trigger a reconcile.</summary>
     public Func<EntityChange<TEntity>, bool> Filter { get; set; } = ChangeFilters.ByIntent;
 
     internal IReadOnlyList<(string Name, IEntityFinalizer<TEntity> Finalizer)> Finalizers => _finalizers;
 
-    /// <summary>Objects are held by a finalizer of that name until it is through.</summary>
+    /// <summary>Registers a finalizer, which blocks an object's deletion until it has completed.</summary>
     public ControllerBuilder<TEntity> AddFinalizer(string name, IEntityFinalizer<TEntity> finalizer)
     {
         _finalizers.Add((name, finalizer));
         return this;
     }
 
-    /// <summary>A change of an object of this kind is worth a pass over the one that controls it. If it goes over to
-    /// another, both hear of it.</summary>
+    /// <summary>Reconciles the controlling owner whenever a child of this kind changes. If the owner changes, both the
+    /// old and the new owner are reconciled.</summary>
     public ControllerBuilder<TEntity> Owns<TChild>(InformerOptions options)
         where TChild : class, IKubernetesObject<V1ObjectMeta>
     {
@@ -35,8 +35,8 @@ public sealed class ControllerBuilder<TEntity>
         return this;
     }
 
-    /// <summary>A change of an object of this kind is worth passes over the keys that <paramref name="map"/> gives for
-    /// it, as it was and as it is.</summary>
+    /// <summary>When an object of this kind changes, reconciles the keys that <paramref name="map"/> returns for its
+    /// old and new state.</summary>
     public ControllerBuilder<TEntity> Watches<TOther>(
         InformerOptions options,
         Func<TOther, IEnumerable<ObjectKey>> map,
@@ -80,12 +80,12 @@ public sealed class ControllerBuilder<TEntity>
         if (child.GetController() is not { } owner || owner.Kind != kind.Kind || GroupOf(owner) != kind.Group)
             return [];
 
-        // The child of one who had this name before is for the garbage collector.
+        // Ignore children of an earlier owner with the same name; the garbage collector deletes them.
         var key = new ObjectKey(child.Namespace(), owner.Name);
         return owners.Get(key) is { } known && known.Uid() != owner.Uid ? [] : [key];
     }
 
-    // An owner of another version of the group is the same object.
+    // Owners are matched by group, because all API versions of a group refer to the same object.
     private static string GroupOf(V1OwnerReference owner)
     {
         int slash = owner.ApiVersion.IndexOf('/', StringComparison.Ordinal);

@@ -3,17 +3,16 @@ using Kv.Kubernetes.Queues;
 
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>How a controller works.</summary>
+/// <summary>Settings of a controller.</summary>
 public sealed record ControllerOptions
 {
-    /// <summary>In logs and metrics.</summary>
+    /// <summary>The name used in logs and metrics.</summary>
     public required string Name { get; init; }
 
-    /// <summary>How many objects at once, each by one worker: one that takes long does not hold up the
-    /// others.</summary>
+    /// <summary>The number of objects reconciled concurrently, so that a slow one does not delay the others.</summary>
     public int Workers { get; init; } = 4;
 
-    /// <summary>How long one pass may take. What is waited for is waited for between passes.</summary>
+    /// <summary>The timeout of one reconcile. To wait for something, requeue instead of blocking.</summary>
     public TimeSpan ReconcileMax { get; init; } = TimeSpan.FromMinutes(2);
 
     public WorkQueueOptions Queue { get; init; } = new();

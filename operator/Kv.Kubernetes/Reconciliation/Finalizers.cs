@@ -2,11 +2,11 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>Puts finalizers on objects and takes them off, touching nothing else. If the object is not as it was read,
-/// or another by now, the server answers with a conflict, and the next pass looks again.</summary>
+/// <summary>Adds and removes finalizers without touching other fields. If the object was modified or replaced since it
+/// was read, the server reports a conflict and the next reconcile retries.</summary>
 public static class Finalizers
 {
-    /// <returns>The object with those finalizers.</returns>
+    /// <returns>The updated object.</returns>
     public static Task<TEntity> AttachAsync<TEntity>(
         IKubernetesClient client,
         TEntity entity,
@@ -20,7 +20,7 @@ public static class Finalizers
             : client.PatchAsync(entity, Change(entity, [.. Of(entity), .. missing]), cancellationToken);
     }
 
-    /// <returns>Null if the object went away with it.</returns>
+    /// <returns>Null if the object no longer exists.</returns>
     public static async Task<TEntity?> DetachAsync<TEntity>(
         IKubernetesClient client,
         TEntity entity,

@@ -1,10 +1,10 @@
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>A controller of some kind, for whoever only starts and stops it.</summary>
+/// <summary>The non-generic view of a controller, used to start and stop it.</summary>
 public interface IController
 {
     string Name { get; }
 
-    /// <summary>Works until it is stopped, and returns when the last worker has ended.</summary>
+    /// <summary>Runs until stopped, and returns when all workers have exited.</summary>
     Task RunAsync(CancellationToken stop);
 }

@@ -2,16 +2,16 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>Brings the world to what an object says. It is called with a copy of the object as the cache has it, for
-/// one key by one worker at a time, and must come to the same end however often it is called.</summary>
+/// <summary>Reconciles the actual state with an object's spec. It receives a copy of the cached object, is never called
+/// concurrently for the same key, and must be idempotent.</summary>
 public interface IEntityController<TEntity>
     where TEntity : IKubernetesObject<V1ObjectMeta>
 {
-    /// <summary>Something may have changed. An exception is a failure like any other: it is tried again, later each
-    /// time, for ever; except for <see cref="TerminalReconcileException"/>.</summary>
+    /// <summary>Called when the object may have changed. Exceptions other than <see cref="TerminalReconcileException"/>
+    /// are retried indefinitely, with backoff.</summary>
     Task<ReconciliationResult<TEntity>> ReconcileAsync(TEntity entity, CancellationToken cancellationToken);
 
-    /// <summary>The object is gone. This is a courtesy: what happens while the operator is down is not told, so nothing
-    /// may depend on it; that is what finalizers are for.</summary>
+    /// <summary>Called after the object is deleted. Deletions while the operator is down are missed, so use a finalizer
+    /// for required cleanup.</summary>
     Task<ReconciliationResult<TEntity>> DeletedAsync(TEntity entity, CancellationToken cancellationToken);
 }

@@ -2,17 +2,16 @@ using System.Diagnostics;
 
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>The span of one pass over one object. Nobody listens unless traces are exported; then none is made. It says
-/// of which object it is, what came of it and what was done, but nothing that is in objects.</summary>
+/// <summary>The trace span of one reconcile, created only if traces are exported. It records the object's identity, the
+/// actions and the result, but never the contents of objects.</summary>
 public static class ReconcileSpan
 {
     public const string SourceName = "Kv.Kubernetes";
 
     private static readonly ActivitySource Source = new(SourceName);
 
-    /// <summary>Tells of something that was done in the pass that is under way here; if there is none, or it is not
-    /// exported, nobody is told.</summary>
-    /// <param name="text">What a user may read, as in an event of Kubernetes; may be empty.</param>
+    /// <summary>Adds an event to the current reconcile span, if there is one.</summary>
+    /// <param name="text">A message for users, as in a Kubernetes event; may be empty.</param>
     public static void AddEvent(string name, string text = "")
     {
         if (Current is not { } span)
@@ -32,7 +31,7 @@ public static class ReconcileSpan
         return span.SetTag("k8s.object.name", key.Name);
     }
 
-    /// <param name="result">As the metrics have it.</param>
+    /// <param name="result">The same value as the result label of the metrics.</param>
     internal static void SetResult(string result)
     {
         if (Current is not { } span)

@@ -4,11 +4,11 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>One pass over one key: decides which of the user's methods is to be called, and calls it.
+/// <summary>Reconciles one key by calling the handler that matches the object's state.
 /// <code>
-/// not in the cache              DeletedAsync, once, if its end was seen
-/// being deleted                 the finalizers that are still on it, in the order of their registration
-/// otherwise                     put the finalizers on, then ReconcileAsync
+/// not in the cache              DeletedAsync, once, if the deletion was observed
+/// being deleted                 its remaining finalizers, in registration order
+/// otherwise                     add the finalizers, then ReconcileAsync
 /// </code></summary>
 internal sealed class Reconciler<TEntity>(
     IKubernetesClient client,
@@ -22,8 +22,8 @@ internal sealed class Reconciler<TEntity>(
     private readonly Dictionary<ObjectKey, TEntity> _ended = [];
     private bool _hasBegun;
 
-    /// <summary>From now on there are passes.</summary>
-    /// <returns>What there is to begin with.</returns>
+    /// <summary>Marks the start of reconciling.</summary>
+    /// <returns>The keys of all cached objects.</returns>
     public IEnumerable<ObjectKey> Begin()
     {
         lock (_gate)
@@ -31,8 +31,8 @@ internal sealed class Reconciler<TEntity>(
         return cache.List().Select(each => ObjectKey.Of(each));
     }
 
-    /// <summary>Keeps the last state of an object for the pass that finds it gone. Before there are passes that is
-    /// another process's business, and would only pile up.</summary>
+    /// <summary>Saves a deleted object's last state for DeletedAsync. Does nothing on a standby replica, where the
+    /// entries would only accumulate.</summary>
     public void Observe(EntityChange<TEntity> change)
     {
         lock (_gate)

@@ -3,7 +3,7 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>How a pass over an object went, and when to come back to it.</summary>
+/// <summary>The outcome of a reconcile, and when to run the next one.</summary>
 [SuppressMessage("Design", "CA1000", Justification = "The shape that users of KubeOps know.")]
 public sealed record ReconciliationResult<TEntity>
     where TEntity : IKubernetesObject<V1ObjectMeta>
@@ -26,8 +26,8 @@ public sealed record ReconciliationResult<TEntity>
 
     public Exception? Error { get; private init; }
 
-    /// <summary>When to come back though nothing changes. Null: after a success not at all; after a failure when its
-    /// back-off is over.</summary>
+    /// <summary>When to reconcile again even if nothing changes. If null, a success is not requeued and a failure uses
+    /// the backoff.</summary>
     public TimeSpan? RequeueAfter { get; private init; }
 
     public static ReconciliationResult<TEntity> Success(TEntity entity, TimeSpan? requeueAfter = null) =>

@@ -1,4 +1,4 @@
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>Nothing will come of trying again until the object changes: its spec cannot be met.</summary>
+/// <summary>The spec cannot be satisfied, so the reconcile is not retried until the object changes.</summary>
 public sealed class TerminalReconcileException(string message, Exception? cause = null) : Exception(message, cause);

@@ -4,8 +4,8 @@ using Kv.Kubernetes.Crds;
 
 namespace Kv.Operator.Api;
 
-/// <summary>What a cluster begins with, if not with nothing: exactly one source. It counts for the first start of the
-/// first member and never again.</summary>
+/// <summary>The source of a cluster's initial data. Exactly one source must be set. It is used only to create the
+/// cluster.</summary>
 [ValidationRule(
     "has(self.fromSnapshot) != has(self.fromEtcd)",
     "set exactly one source in spec.bootstrap: fromSnapshot or fromEtcd")]
@@ -29,7 +29,7 @@ public sealed class BootstrapSpec : ApiModel
     "set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location")]
 public sealed class SnapshotSource : ApiModel
 {
-    /// <summary>More than any cluster writes between two snapshots.</summary>
+    /// <summary>More revisions than any cluster writes between two snapshots.</summary>
     public const long DefaultBump = 1_000_000_000;
 
     [Pattern(Patterns.ObjectName)]

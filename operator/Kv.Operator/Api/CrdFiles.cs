@@ -4,7 +4,7 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Api;
 
-/// <summary>The definitions as files: what <c>crds/</c> holds, and a test compares.</summary>
+/// <summary>Generates the files in <c>crds/</c>. A test checks that they are up to date.</summary>
 public static class CrdFiles
 {
     public static IReadOnlyList<V1CustomResourceDefinition> Definitions { get; } =

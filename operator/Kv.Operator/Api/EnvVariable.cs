@@ -4,8 +4,8 @@ using Kv.Kubernetes.Crds;
 
 namespace Kv.Operator.Api;
 
-/// <summary>A variable of the nodes' environment, in the form that containers of Kubernetes have it. Only those of
-/// OpenTelemetry: any other setting of a node has a field of its own, which the operator knows of.</summary>
+/// <summary>An environment variable for the members, in the format of a container spec. Only OpenTelemetry variables
+/// are allowed; every other setting has its own spec field, so that the operator knows about it.</summary>
 [ValidationRule(
     "has(self.value) != has(self.valueFrom)",
     "set exactly one of value and valueFrom for each variable in spec.env")]
@@ -17,7 +17,7 @@ namespace Kv.Operator.Api;
     "spec.env: an endpoint must be an http or https URL, such as http://collector.observability:4317")]
 public sealed class EnvVariable : ApiModel
 {
-    /// <summary>What all of them begin with.</summary>
+    /// <summary>The required prefix of variable names.</summary>
     public const string Prefix = "OTEL_";
 
     [Required]

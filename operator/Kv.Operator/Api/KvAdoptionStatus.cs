@@ -20,7 +20,7 @@ public sealed class KvAdoptionStatus : ApiModel
     public DateTime? AdoptedAt { get; set; }
 }
 
-/// <summary>A member that was there before ours.</summary>
+/// <summary>An original member of an adopted etcd cluster.</summary>
 public sealed class KvForeignMemberStatus : ApiModel
 {
     [Description("Member ID, in hexadecimal.")]

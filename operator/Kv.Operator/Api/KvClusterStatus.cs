@@ -101,7 +101,7 @@ public sealed class KvClusterStatus : ApiModel
     public IList<V1Condition>? Conditions { get; set; }
 }
 
-/// <summary>What is written down and what is found of one member: one line.</summary>
+/// <summary>The recorded and observed state of one member.</summary>
 public sealed class KvMemberStatus : ApiModel
 {
     [Description("Name of the member and of its pod.")]
@@ -187,7 +187,7 @@ public sealed class KvOperationStatus : ApiModel
     public DateTime? StartedAt { get; set; }
 }
 
-/// <summary>What is written down of a recovery before each of its steps.</summary>
+/// <summary>The progress of a recovery, saved before each step.</summary>
 public sealed class KvRecoveryStatus : ApiModel
 {
     [Description("Value of the kvoperator.io/recover annotation that requested the recovery.")]

@@ -1,6 +1,7 @@
 namespace Kv.Operator.Api;
 
-/// <summary>Names that objects of Kubernetes carry; they are looked for by them, and so never change.</summary>
+/// <summary>Label, annotation and finalizer names. Existing objects are looked up by them, so they must never change.
+/// </summary>
 public static class Names
 {
     public const string Group = "kvoperator.io";
@@ -17,29 +18,30 @@ public static class Names
     public const string Cluster = "kvoperator.io/cluster";
     public const string Member = "kvoperator.io/member";
 
-    /// <summary>On pods that the Service of clients may choose.</summary>
+    /// <summary>On pods that the client Service may select.</summary>
     public const string Serving = "kvoperator.io/serving";
 
-    /// <summary>On volumes that were kept when their member, or their cluster, went.</summary>
+    /// <summary>On volumes that were kept after their member was removed or their cluster was deleted.</summary>
     public const string Retained = "kvoperator.io/retained";
 
     // Annotations.
     public const string ClusterUid = "kvoperator.io/cluster-uid";
     public const string TemplateHash = "kvoperator.io/template-hash";
     public const string InitialCluster = "kvoperator.io/initial-cluster";
-    /// <summary>On a cluster: a new value asks for a new authority of certificates.</summary>
+    /// <summary>On a cluster: changing the value requests a CA rotation.</summary>
     public const string RotateAuthority = "kvoperator.io/rotate-authority";
 
-    /// <summary>On a cluster that has lost its quorum: asks to recover it, see <see cref="Planning.RecoveryRequest"/>.
+    /// <summary>On a cluster that has lost quorum: requests a recovery; see <see cref="Planning.RecoveryRequest"/>.
     /// </summary>
     public const string Recover = "kvoperator.io/recover";
 
-    /// <summary>On the pod of the survivor while it is forced: the number of the recovery.</summary>
+    /// <summary>On the surviving member's pod while it runs with --force-new-cluster: the recovery's sequence number.
+    /// </summary>
     public const string Recovery = "kvoperator.io/recovery";
 
-    /// <summary>On volumes that were put aside: the number of the recovery.</summary>
+    /// <summary>On volumes fenced by a recovery: the recovery's sequence number.</summary>
     public const string Fenced = "kvoperator.io/fenced";
-    /// <summary>On a cluster: with the value <c>true</c> its members are taken to any version.</summary>
+    /// <summary>On a cluster: <c>true</c> allows an upgrade or downgrade to any version.</summary>
     public const string AllowUnsupportedUpgrade = "kvoperator.io/allow-unsupported-upgrade";
 
     public const string InitializedFor = "kvoperator.io/initialized-for";

@@ -4,7 +4,8 @@ using Kv.Kubernetes.Crds;
 
 namespace Kv.Operator.Api;
 
-/// <summary>A closed list: flags that would let a cluster break its own operator are not here.</summary>
+/// <summary>The kv-node flags that a spec may set. Flags that could keep the operator from managing the cluster are
+/// deliberately left out.</summary>
 [ValidationRule(
     "self.electionTimeoutMilliseconds >= 5 * self.heartbeatIntervalMilliseconds",
     "spec.options.electionTimeoutMilliseconds must be at least 5 times heartbeatIntervalMilliseconds")]

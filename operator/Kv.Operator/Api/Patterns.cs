@@ -1,28 +1,29 @@
 namespace Kv.Operator.Api;
 
-/// <summary>What fields have to look like. The API server shows the pattern to whoever breaks it.</summary>
+/// <summary>Validation patterns for CRD fields. The API server shows them to users in its error messages.</summary>
 internal static class Patterns
 {
-    /// <summary>The name of an object of Kubernetes (RFC 1123, subdomain).</summary>
+    /// <summary>A Kubernetes object name (RFC 1123 subdomain).</summary>
     public const string ObjectName = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$";
 
     /// <summary>The name of a KvCluster: a label that begins with a letter (RFC 1035).</summary>
     public const string ClusterName = "^[a-z]([-a-z0-9]*[a-z0-9])?$";
 
-    /// <summary>Bytes, as 512Mi or 10Gi; never none.</summary>
+    /// <summary>A positive size, such as 512Mi or 10Gi.</summary>
     public const string Bytes =
         "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$";
 
-    /// <summary>A host, perhaps of any first label, or an address of IPv4 or IPv6.</summary>
+    /// <summary>A host name with an optional leading wildcard, or an IPv4 or IPv6 address.</summary>
     public const string HostOrAddress =
         "^((\\*\\.)?[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?(\\.[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?)*" +
         "|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$";
 
-    /// <summary>A time span of minutes, hours, days or weeks, as 90m or 30d; see <see cref="Snapshots.SpanText"/>.
+    /// <summary>A duration in minutes, hours, days or weeks, such as 90m or 30d; see <see cref="Snapshots.SpanText"/>.
     /// </summary>
     public const string Span = "^[1-9][0-9]{0,5}[mhdw]$";
 
-    /// <summary>Five fields of lists of values, ranges and steps. What days there are is checked later.</summary>
+    /// <summary>Five cron fields, each a list of values, ranges and steps. The operator checks later that the dates
+    /// exist.</summary>
     public const string Cron =
         $"^ *{CronMinute}(,{CronMinute})* +{CronHour}(,{CronHour})* +{CronDay}(,{CronDay})* " +
         $"+{CronMonth}(,{CronMonth})* +{CronWeekday}(,{CronWeekday})* *$";

@@ -4,7 +4,7 @@ using Kv.Kubernetes.Crds;
 
 namespace Kv.Operator.Api;
 
-/// <summary>A bucket of a service that speaks S3, and how it is reached.</summary>
+/// <summary>An S3-compatible bucket and its connection settings.</summary>
 public abstract class S3Store : ApiModel
 {
     [Required]

@@ -28,7 +28,8 @@ public sealed class SchedulingSpec : ApiModel
     [Description("Tolerations of the member pods.")]
     public IList<V1Toleration>? Tolerations { get; set; }
 
-    // As it was written: the schema takes any object here, and one that is no affinity is told of its own cluster only.
+    // Kept as raw JSON because the schema accepts any object here. An invalid affinity is then reported on its own
+    // cluster and affects no other.
     [PreserveUnknownFields]
     [Description("Affinity of the member pods, as in a pod spec. If set, nodeSpread is ignored.")]
     public JsonElement? Affinity { get; set; }

@@ -4,7 +4,7 @@ using Kv.Kubernetes.Crds;
 
 namespace Kv.Operator.Api;
 
-/// <summary>Nothing here is the default: a cluster without <c>spec.tls</c> speaks plain text.</summary>
+/// <summary>TLS is opt-in: a cluster without <c>spec.tls</c> uses plain text.</summary>
 [ValidationRule(
     "has(self.client) == has(oldSelf.client) && has(self.peer) == has(oldSelf.peer)",
     "spec.tls.client and spec.tls.peer cannot be added to or removed from an existing cluster")]

@@ -9,12 +9,13 @@ using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>Reads what informers have: no request to the API, and perhaps a moment behind it.</summary>
+/// <summary>Reads objects from the informer caches, which saves API requests but may be slightly stale.</summary>
 public sealed class CachedObjects : IClusterObjects
 {
     private const string ByCluster = "cluster";
 
-    /// <summary>A class that does not let volumes grow is asked about at each look.</summary>
+    /// <summary>Without this cache, a storage class that forbids expansion would be fetched on every reconcile.
+    /// </summary>
     private static readonly TimeSpan ClassesKeptFor = TimeSpan.FromMinutes(1);
 
     private readonly Informer<V1KvCluster> _clusters;
@@ -26,10 +27,10 @@ public sealed class CachedObjects : IClusterObjects
     private readonly TimeProvider _clock;
     private readonly ConcurrentDictionary<string, (bool? CanGrow, long At)> _classes = new();
 
-    /// <param name="runtime">Whose informers to read, and to be started with.</param>
-    /// <param name="namespaces">Namespaces that are looked at; empty for all.</param>
-    /// <param name="live">For what is asked too seldom to be kept.</param>
-    /// <param name="clock">For how long it is kept nevertheless.</param>
+    /// <param name="runtime">Provides and starts the informers.</param>
+    /// <param name="namespaces">The watched namespaces; empty for all.</param>
+    /// <param name="live">Reads objects that are needed too rarely for an informer.</param>
+    /// <param name="clock">Expires the cached results of those reads.</param>
     public CachedObjects(
         OperatorRuntime runtime, IReadOnlyList<string> namespaces, IClusterObjects live, TimeProvider clock)
     {
@@ -47,16 +48,16 @@ public sealed class CachedObjects : IClusterObjects
         _budgets = runtime.GetInformer<V1PodDisruptionBudget>(PresentParts);
     }
 
-    /// <summary>Which clusters are followed.</summary>
+    /// <summary>Selects the clusters to watch.</summary>
     public InformerOptions Clusters { get; }
 
-    /// <summary>Which pods and claims are followed.</summary>
+    /// <summary>Selects the pods and claims to watch.</summary>
     public InformerOptions Parts { get; }
 
-    /// <summary>Which objects are followed of which it only counts that they are there.</summary>
+    /// <summary>Selects the objects that are watched only for their existence.</summary>
     public InformerOptions PresentParts { get; }
 
-    /// <summary>The cluster that an object says it is of, by its label: claims have no owner.</summary>
+    /// <summary>Maps an object to its cluster by label, because claims have no owner reference.</summary>
     public static IEnumerable<ObjectKey> ClusterOf<TEntity>(TEntity entity)
         where TEntity : IKubernetesObject<V1ObjectMeta> =>
         entity.GetLabel(Names.Cluster) is { } cluster ? [new ObjectKey(entity.Namespace(), cluster)] : [];

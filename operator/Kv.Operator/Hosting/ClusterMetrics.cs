@@ -6,17 +6,17 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>What Prometheus is told of clusters: nothing but what their status says, read when somebody looks, so that
-/// an alert and <c>kubectl describe</c> never disagree. Operators that stand by tell the same. Alerts are made of these
-/// names, and so they do not change.</summary>
+/// <summary>Per-cluster Prometheus metrics. They are read from the status at scrape time, so alerts always agree with
+/// <c>kubectl describe</c>, and standby replicas report the same values. Alerts depend on these names; do not change
+/// them.</summary>
 internal sealed class ClusterMetrics
 {
     private readonly Func<IReadOnlyList<V1KvCluster>> _clusters;
     private readonly Func<IReadOnlyList<V1KvSnapshot>> _snapshots;
 
-    /// <param name="meter">Where the instruments are made.</param>
-    /// <param name="clusters">The clusters that are known at a moment.</param>
-    /// <param name="snapshots">The snapshots that are known then.</param>
+    /// <param name="meter">Creates the instruments.</param>
+    /// <param name="clusters">Returns the current clusters.</param>
+    /// <param name="snapshots">Returns the current snapshots.</param>
     public ClusterMetrics(
         Meter meter, Func<IReadOnlyList<V1KvCluster>> clusters, Func<IReadOnlyList<V1KvSnapshot>> snapshots)
     {
@@ -72,11 +72,12 @@ internal sealed class ClusterMetrics
             });
     }
 
-    /// <summary>Of the schedule, which remembers those that are deleted, or of the snapshots that are there.</summary>
+    /// <summary>The time of the latest successful snapshot. Includes the schedule's status, which also covers deleted
+    /// snapshots.</summary>
     private DateTime? LastSuccess(V1KvCluster cluster) =>
         SnapshotsOf(cluster, SnapshotReport.Done).Append(cluster.Status.Snapshots?.LastSuccess).Max();
 
-    /// <summary>When those were done that have come to this end.</summary>
+    /// <summary>The completion times of the cluster's snapshots in the given phase.</summary>
     private IEnumerable<DateTime?> SnapshotsOf(V1KvCluster cluster, string phase) => _snapshots()
         .Where(snapshot => snapshot.Namespace() == cluster.Namespace() && snapshot.Spec.Cluster == cluster.Name() &&
             snapshot.Status?.Phase == phase)

@@ -7,20 +7,18 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>What the runtime calls: the same pass for a cluster that is to be and one that is to go.</summary>
+/// <summary>The KvCluster controller. Reconciling and finalizing run the same logic.</summary>
 public sealed class KvClusterController(ClusterReconciler reconciler, ILogger logger)
     : IEntityController<V1KvCluster>, IEntityFinalizer<V1KvCluster>
 {
-    /// <summary>A cluster that does not agree to a change now may do so in a second; there is no point in
-    /// less.</summary>
+    /// <summary>The retry delay after the cluster rejects a change. Retrying sooner would not help.</summary>
     private static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(1);
 
     public Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
         V1KvCluster entity, CancellationToken cancellationToken) =>
         PassAsync(entity, otherwise: null, cancellationToken);
 
-    /// <summary>Always comes back: the finalizer is taken off by the plan, when nothing is left, and by nobody
-    /// else.</summary>
+    /// <summary>Always requeues, because only the plan removes the finalizer, once cleanup is complete.</summary>
     public Task<ReconciliationResult<V1KvCluster>> FinalizeAsync(
         V1KvCluster entity, CancellationToken cancellationToken) => PassAsync(entity, AfterRefusal, cancellationToken);
 
@@ -46,7 +44,7 @@ public sealed class KvClusterController(ClusterReconciler reconciler, ILogger lo
         }
         catch (KubernetesException conflict) when (conflict.IsConflict)
         {
-            // Somebody was quicker, or the cache is behind: to look again is all there is to do.
+            // A concurrent write or a stale cache caused a conflict. Reconcile again.
             return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(100));
         }
     }

@@ -5,14 +5,14 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>What the runtime calls for snapshots.</summary>
+/// <summary>The KvSnapshot controller.</summary>
 public sealed class KvSnapshotController(SnapshotReconciler reconciler)
     : IEntityController<V1KvSnapshot>, IEntityFinalizer<V1KvSnapshot>
 {
     public async Task<ReconciliationResult<V1KvSnapshot>> ReconcileAsync(
         V1KvSnapshot entity, CancellationToken cancellationToken)
     {
-        // Most snapshots are over, and are not worth a request each time that the cache is filled anew.
+        // Skip finished snapshots, so that refilling the cache does not cost one API request for each.
         bool isAtRest = SnapshotReport.IsOver(entity) && entity.HasFinalizer(SnapshotNames.Finalizer) ==
             await reconciler.NeedsFinalizerAsync(entity, cancellationToken);
         TimeSpan? again = isAtRest
@@ -21,7 +21,7 @@ public sealed class KvSnapshotController(SnapshotReconciler reconciler)
         return ReconciliationResult<V1KvSnapshot>.Success(entity, again);
     }
 
-    /// <summary>Always comes back: the finalizer is taken off by the reconciler and by nobody else.</summary>
+    /// <summary>Always requeues, because only the snapshot reconciler removes the finalizer.</summary>
     public async Task<ReconciliationResult<V1KvSnapshot>> FinalizeAsync(
         V1KvSnapshot entity, CancellationToken cancellationToken)
     {

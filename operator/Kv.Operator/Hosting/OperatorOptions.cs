@@ -7,8 +7,8 @@ using Kv.Operator.Trust;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>What the command line says. Each flag can also be a variable: <c>--health-address</c> is
-/// <c>KV_OPERATOR_HEALTH_ADDRESS</c>; the flag goes before.</summary>
+/// <summary>Command-line options. Each flag has an environment variable, such as <c>KV_OPERATOR_HEALTH_ADDRESS</c> for
+/// <c>--health-address</c>. Flags take precedence.</summary>
 public sealed record OperatorOptions
 {
     private const string Prefix = "KV_OPERATOR_";
@@ -28,22 +28,22 @@ public sealed record OperatorOptions
         Flags of kv-operator:
         """;
 
-    /// <summary>Namespaces that are looked at; empty for all.</summary>
+    /// <summary>The watched namespaces; empty for all.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];
 
     public IPEndPoint HealthAddress { get; init; } = new(IPAddress.Any, 8081);
 
     public IPEndPoint MetricsAddress { get; init; } = new(IPAddress.Any, 8080);
 
-    /// <summary>Whether there is a page for people beside the metrics.</summary>
+    /// <summary>Whether to serve the HTML status page on the metrics address.</summary>
     public bool HasStatusPage { get; init; } = true;
 
     public bool ElectsLeader { get; init; } = true;
 
-    /// <summary>Namespace of the lease; that of the operator if empty.</summary>
+    /// <summary>The namespace of the leader election Lease; empty for the operator's own.</summary>
     public string LeaseNamespace { get; init; } = "";
 
-    /// <summary>A kubeconfig; empty for the usual places, inside a cluster or out of it.</summary>
+    /// <summary>The kubeconfig path; empty for the default kubeconfig or the in-cluster configuration.</summary>
     public string KubeConfig { get; init; } = "";
 
     public int Workers { get; init; } = 8;
@@ -54,10 +54,11 @@ public sealed record OperatorOptions
 
     public bool LogsJson { get; init; } = true;
 
-    /// <summary>A pod with new settings that does not serve by then stops the roll.</summary>
+    /// <summary>A rolling update stops if an updated pod is not healthy within this time.</summary>
     public TimeSpan RollDeadline { get; init; } = new PlanTimes().RollDeadline;
 
-    /// <summary>Between the steps of a change of authority: in it every process has read its files again.</summary>
+    /// <summary>The delay between the steps of a CA rotation. It must give every process time to reload its
+    /// certificates.</summary>
     public TimeSpan TrustSettling { get; init; } = AuthorityPlan.DefaultSettling;
 
     public OperatorDefaults Defaults { get; init; } = new();
@@ -112,7 +113,7 @@ public sealed record OperatorOptions
             (options, text) => options with { Defaults = options.Defaults with { MemberAddress = text } }),
     ];
 
-    /// <summary>All that is wrong is told at once.</summary>
+    /// <summary>Parses the options and collects all errors instead of stopping at the first.</summary>
     public static OperatorOptions Parse(
         IReadOnlyList<string> arguments, Func<string, string?> environment, out IReadOnlyList<string> faults)
     {

@@ -20,7 +20,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>The operator put together, to be run as a process of its own or inside of another.</summary>
+/// <summary>Wires up the operator, which can run standalone or inside another process.</summary>
 public sealed class OperatorProcess(
     OperatorOptions options,
     KubernetesClientConfiguration configuration,
@@ -28,21 +28,22 @@ public sealed class OperatorProcess(
 {
     private const string Name = "kv-operator";
 
-    /// <summary>How patient plans are.</summary>
+    /// <summary>The planner's timeouts.</summary>
     public PlanTimes Times { get; init; } = new() { RollDeadline = options.RollDeadline };
 
-    /// <summary>Where traces and metrics are sent to, if anywhere.</summary>
+    /// <summary>OpenTelemetry export settings.</summary>
     public TelemetrySettings Telemetry { get; init; } = TelemetrySettings.Off;
 
-    /// <summary>Runs until it is stopped.</summary>
-    /// <exception cref="LeadershipLostException">Another may lead; this process must end.</exception>
+    /// <summary>Runs until stopped.</summary>
+    /// <exception cref="LeadershipLostException">Another replica may be the leader; this process must exit.
+    /// </exception>
     public async Task RunAsync(CancellationToken stop)
     {
-        // Before there is any instrument, so that none of what is counted is missed.
+        // Start the export before any instrument exists, so that no measurement is missed.
         using var telemetry = Telemetry.IsOn ? StartTelemetry() : null;
         using var metrics = new RuntimeMetrics();
         await RunAsync(metrics, stop);
-        telemetry?.Dispose(); // while the instruments are still there, for the last time
+        telemetry?.Dispose(); // final export, while the instruments still exist
     }
 
     private async Task RunAsync(RuntimeMetrics metrics, CancellationToken stop)
@@ -76,7 +77,7 @@ public sealed class OperatorProcess(
         await runtime.RunAsync(options.ElectsLeader ? electionClient : null, stop);
     }
 
-    // A method of its own, as the runtime loads what a method uses before it runs it.
+    // Not inlined, so that the OpenTelemetry assemblies are loaded only if export is enabled.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private TelemetryExport StartTelemetry()
     {
@@ -116,7 +117,7 @@ public sealed class OperatorProcess(
             Name = "kvcluster",
             Workers = options.Workers,
             AutoAttachFinalizers = false,
-            ReconcileMax = TimeSpan.FromMinutes(6), // a large store takes its time to be shortened
+            ReconcileMax = TimeSpan.FromMinutes(6), // defragmenting a large database is slow
             Informer = cached.Clusters,
         };
         runtime.AddController(controller, how, builder => builder
@@ -136,7 +137,7 @@ public sealed class OperatorProcess(
         var how = new ControllerOptions
         {
             Name = "kvsnapshot",
-            AutoAttachFinalizers = false, // most need none
+            AutoAttachFinalizers = false, // most snapshots need no finalizer
             Informer = followed,
         };
         runtime.AddController(snapshots, how, builder => builder

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>Events as objects of the API, and as lines of the log.</summary>
+/// <summary>Publishes events to Kubernetes and to the log.</summary>
 public sealed class RecordedEvents(EventRecorder recorder, ILogger logger) : IClusterEvents, ISnapshotEvents
 {
     public void Publish(V1KvCluster cluster, bool isWarning, string reason, string message) =>

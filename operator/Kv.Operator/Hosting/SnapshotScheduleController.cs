@@ -5,10 +5,10 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>What the runtime calls for the schedules of clusters.</summary>
+/// <summary>The controller for the snapshot schedules of clusters.</summary>
 public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : IEntityController<V1KvCluster>
 {
-    /// <summary>The cluster whose schedule says how long a snapshot is kept.</summary>
+    /// <summary>Maps a snapshot to the cluster whose retention policy applies to it.</summary>
     public static IEnumerable<ObjectKey> ClusterOf(V1KvSnapshot snapshot) =>
         (snapshot.GetLabel(SnapshotNames.ScheduleLabel) ?? snapshot.GetLabel(SnapshotNames.UpgradeLabel)) is { } cluster
             ? [new ObjectKey(snapshot.Namespace(), cluster)]
@@ -17,7 +17,7 @@ public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : 
     public async Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
         V1KvCluster entity, CancellationToken cancellationToken)
     {
-        // Most clusters may have no schedule, and then cost nothing.
+        // Skip clusters without a schedule, to save API requests.
         bool hasSchedule = entity.Spec.Snapshots is not null || entity.Status?.Snapshots is not null;
         TimeSpan? again = hasSchedule
             ? await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken)

@@ -9,14 +9,15 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Members;
 
-/// <summary>Speaks etcd's API. Looks are short, so that one member that hangs delays no reconcile much; changes may
-/// take as long as a quorum needs, and what goes through a whole store as long as a large one takes.</summary>
+/// <summary>Calls members over etcd's gRPC API. Status queries have a short timeout, so that a hung member barely
+/// delays a reconcile. Changes get enough time to reach a quorum. Compaction and defragmentation get enough time for a
+/// large database.</summary>
 public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock) : IMemberCalls
 {
     private static readonly TimeSpan LookLimit = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ChangeLimit = TimeSpan.FromSeconds(7);
 
-    /// <summary>No call takes longer.</summary>
+    /// <summary>The longest timeout of any call.</summary>
     internal static readonly TimeSpan StoreLimit = TimeSpan.FromMinutes(5);
 
     public async Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop)
@@ -123,7 +124,8 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
         catch (MemberCallException refused) when (
             refused.InnerException is RpcException { StatusCode: StatusCode.OutOfRange })
         {
-            // Nothing was written since it was last given up, as when a store is full; or somebody else was quicker.
+            // Already compacted: nothing was written since the last compaction (for example, the database is full), or
+            // another client compacted first.
         }
     }
 
@@ -147,7 +149,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
                 },
                 options), ChangeLimit, stop);
 
-    // A token that is unknown right after the login has not reached this member yet.
+    // Unauthenticated right after a login only means that the token has not reached this member yet.
     private static bool IsLockedOut(RpcException refused) =>
         MemberLogin.IsDenied(refused) && refused.StatusCode != StatusCode.Unauthenticated;
 
@@ -165,7 +167,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
         }
     }
 
-    // Any user may look at a cluster. A missing role should be reported before a repair depends on it.
+    // Any user may query the status, so check the root role explicitly, before a repair depends on it.
     private async Task<string?> CheckRootAsync(MemberEndpoint member, CancellationToken stop)
     {
         try
@@ -212,8 +214,8 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
         return ReportOf(member, status, await version, await list);
     }
 
-    /// <summary>Whether a handshake failed: on our side, or by an alert of the other's, which with TLS 1.3 comes only
-    /// after the handshake seemed to be over.</summary>
+    /// <summary>Whether the TLS handshake failed, locally or through an alert from the server. With TLS 1.3 that alert
+    /// arrives after the handshake appears to be complete.</summary>
     private static bool IsAboutTrust(RpcException refused)
     {
         for (Exception? each = refused.Status.DebugException; each is not null; each = each.InnerException)
@@ -228,8 +230,8 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
         return false;
     }
 
-    // Whoever does not trust our certificate ends the connection after the handshake, which in TLS 1.3 we take for
-    // done; the alert that tells why is often lost. Who cannot be connected to at all is no such case.
+    // Detects a rejected client certificate. With TLS 1.3 the server closes the connection after our side of the
+    // handshake is complete, and its alert is often lost. A failure to connect does not count.
     private static bool IsShutOut(MemberEndpoint member, RpcException refused)
     {
         if (member.Trust is not { Certificate.Length: > 0 } || member.Address.Scheme != Uri.UriSchemeHttps)
@@ -260,7 +262,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
     {
         try
         {
-            // Linearizable: whoever answers it has a quorum behind it and has applied all that came before.
+            // A linearizable response proves that the member reaches a quorum and has applied all earlier entries.
             MemberListResponse list = await new Cluster.ClusterClient(invoker).MemberListAsync(
                 new MemberListRequest { Linearizable = true }, options);
             return
@@ -275,7 +277,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
         }
         catch (RpcException refused) when (!MemberLogin.IsDenied(refused))
         {
-            return null; // a learner refuses; a voter without a quorum cannot
+            return null; // a learner, or a voter without quorum
         }
     }
 
@@ -331,7 +333,7 @@ public sealed class GrpcMemberCalls(MemberChannels channels, TimeProvider clock)
         return new CallOptions(headers, clock.GetUtcNow().UtcDateTime + limit, stop);
     }
 
-    // What a member does for a reconcile whose trace is exported shows within that trace (W3C Trace Context).
+    // Propagates W3C Trace Context, so that the member's spans appear in the reconcile's trace.
     private static global::Grpc.Core.Metadata? TraceHeaders() =>
         Activity.Current is { IsAllDataRequested: true, Id: { } span } ? new() { { "traceparent", span } } : null;
 }

@@ -2,16 +2,16 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Members;
 
-/// <summary>The cluster's own API, asked at one of its members. Whatever is refused or not answered is a
-/// <see cref="MemberCallException"/>; whether what was not answered has happened is not known.</summary>
+/// <summary>The etcd API calls that the operator makes to a member. Errors and timeouts throw
+/// <see cref="MemberCallException"/>. After a timeout, the outcome of the call is unknown.</summary>
 public interface IMemberCalls
 {
-    /// <summary>Null if it does not answer.</summary>
-    /// <exception cref="MemberCallException">It does not accept the operator's credentials.</exception>
+    /// <summary>Queries a member's state. Returns null if the member does not respond.</summary>
+    /// <exception cref="MemberCallException">The member rejected the operator's credentials.</exception>
     Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop);
 
-    /// <summary>Asks one that is not ours, and so may be anything.</summary>
-    /// <exception cref="MemberCallException">It does not answer; the message says why.</exception>
+    /// <summary>Queries an endpoint that the operator does not manage, and that may not be an etcd at all.</summary>
+    /// <exception cref="MemberCallException">The query failed; the message gives the cause.</exception>
     Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken stop);
 
     Task<IReadOnlyList<AlarmFound>> ListAlarmsAsync(MemberEndpoint member, CancellationToken stop);
@@ -24,7 +24,7 @@ public interface IMemberCalls
 
     Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken stop);
 
-    /// <summary>Gives up all history before the present revision.</summary>
+    /// <summary>Compacts the history up to the current revision.</summary>
     Task CompactAsync(MemberEndpoint member, CancellationToken stop);
 
     Task DefragmentAsync(MemberEndpoint member, CancellationToken stop);
@@ -32,9 +32,9 @@ public interface IMemberCalls
     Task DisarmAsync(MemberEndpoint member, AlarmFound alarm, CancellationToken stop);
 }
 
-/// <summary>A member refused what was asked, or did not answer in time.</summary>
+/// <summary>A call to a member was rejected or timed out.</summary>
 public sealed class MemberCallException(string message, Exception? cause = null) : Exception(message, cause)
 {
-    /// <summary>Whether the two sides could not agree on certificates.</summary>
+    /// <summary>Whether either side rejected the other's certificate.</summary>
     public bool IsUntrusted { get; init; }
 }

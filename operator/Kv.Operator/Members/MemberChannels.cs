@@ -8,13 +8,13 @@ using Grpc.Net.Client;
 
 namespace Kv.Operator.Members;
 
-/// <summary>Connections to members, kept between looks: one that was asked a second ago need not be greeted anew. What
-/// has not been used for a while is closed.</summary>
+/// <summary>Caches connections to members across reconciles, and closes idle ones.</summary>
 public sealed class MemberChannels(TimeProvider clock) : IDisposable
 {
     private const int AnswerMaxBytes = 64 * 1024;
 
-    /// <summary>From the beginning of the last call, and so longer than any call takes.</summary>
+    /// <summary>Idle time is measured from the start of the last call, so this must exceed the longest call timeout.
+    /// </summary>
     internal static readonly TimeSpan IdleMax = GrpcMemberCalls.StoreLimit + TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan ConnectLimit = TimeSpan.FromSeconds(2);
@@ -24,9 +24,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
 
     public CallInvoker For(MemberEndpoint member) => EntryOf(member).Channel.CreateCallInvoker();
 
-    /// <summary>The version that a member says its cluster is of, which it tells over HTTP and in no call of its API.
-    /// </summary>
-    /// <returns>Empty if it does not say so, or not in time.</returns>
+    /// <summary>Reads the cluster version from a member's HTTP endpoint; the gRPC API does not expose it.</summary>
+    /// <returns>Empty if the member does not report it in time.</returns>
     public async Task<string> ClusterVersionAsync(MemberEndpoint member, TimeSpan limit, CancellationToken stop)
     {
         using var late = new CancellationTokenSource(limit, _clock);
@@ -90,8 +89,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         Uri address = member.Address;
         if (member.Trust is { } trust)
         {
-            // The certificate has to be for the host of the address, whatever host the options name. So the address is
-            // that host, and where it is found is said here.
+            // The certificate is checked against the URL's host, regardless of the TLS options. So put the member's
+            // host name in the URL, and connect to its IP address in the callback.
             address = new UriBuilder(address) { Host = member.Host }.Uri;
             handler.SslOptions = Tls(trust, mayDownload: member.Ranges is null);
         }
@@ -144,7 +143,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         };
     }
 
-    /// <summary>Both by the same handler, which goes with the second.</summary>
+    /// <summary>The channel and the HttpClient share one handler, which the HttpClient disposes.</summary>
     private sealed class Entry(GrpcChannel channel, HttpClient http) : IDisposable
     {
         private long _usedAt;

@@ -1,10 +1,10 @@
 namespace Kv.Operator.Members;
 
-/// <summary>Where a member can be asked: by the address of its pod, so that no name has to be known to any DNS yet,
-/// but with the host that its certificate is for.</summary>
+/// <summary>How to reach a member. The operator connects to the pod's IP address, so it does not wait for DNS, and
+/// verifies the certificate against the host name.</summary>
 public sealed record MemberEndpoint(string Member, Uri Address, string Host)
 {
-    /// <summary>What to trust and to show; null without TLS.</summary>
+    /// <summary>The CA bundle and client certificate; null without TLS.</summary>
     public MemberTrust? Trust { get; init; }
 
     /// <summary>Null if the operator uses no password.</summary>
@@ -14,5 +14,5 @@ public sealed record MemberEndpoint(string Member, Uri Address, string Host)
     public AddressRanges? Ranges { get; init; }
 }
 
-/// <summary>PEM texts: whom to trust, and what to show when certificates are asked for; empty for nothing.</summary>
+/// <summary>The CA bundle, client certificate and key, in PEM. Absent values are empty.</summary>
 public sealed record MemberTrust(string Authorities, string Certificate, string Key);

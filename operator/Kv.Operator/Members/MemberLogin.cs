@@ -15,7 +15,8 @@ public sealed class MemberLogin(string user, string password)
     /// <summary>Null before the first login.</summary>
     public string? Token => _token;
 
-    /// <summary>Whether a call failed because of who made it. etcd has no status code of its own for that.</summary>
+    /// <summary>Whether a call failed authentication or authorization. etcd does not use a distinct status code for all
+    /// such errors.</summary>
     public static bool IsDenied(RpcException refused) =>
         refused.StatusCode is StatusCode.Unauthenticated or StatusCode.PermissionDenied ||
         refused.Status.Detail.Contains("user name", StringComparison.Ordinal) ||

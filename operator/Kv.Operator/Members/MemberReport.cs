@@ -2,10 +2,10 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Members;
 
-/// <summary>What a member told in one look.</summary>
-/// <param name="Answer">Its own state.</param>
-/// <param name="Members">The members after a linearizable read through it; null if that was not answered.</param>
-/// <param name="HasAlarms">Whether it says that alarms are raised.</param>
+/// <summary>The result of querying one member.</summary>
+/// <param name="Answer">The member's own state.</param>
+/// <param name="Members">The member list from a linearizable read; null if that read failed.</param>
+/// <param name="HasAlarms">Whether the member reports active alarms.</param>
 public sealed record MemberReport(MemberAnswer Answer, IReadOnlyList<MemberLine>? Members, bool HasAlarms)
 {
     /// <summary>The error that shows that the operator lacks the root role. Only the leader is asked.</summary>
@@ -15,12 +15,12 @@ public sealed record MemberReport(MemberAnswer Answer, IReadOnlyList<MemberLine>
     public bool? IsAuthEnabled { get; init; }
 }
 
-/// <summary>One line of the member list as the API has it.</summary>
+/// <summary>An entry of the MemberList response.</summary>
 public sealed record MemberLine(ulong Id, string Name, string PeerUrl, bool IsLearner)
 {
-    /// <summary>Where peers find it besides <see cref="PeerUrl"/>.</summary>
+    /// <summary>Peer URLs other than <see cref="PeerUrl"/>.</summary>
     public IReadOnlyList<string> OtherPeerUrls { get; init; } = [];
 
-    /// <summary>Where it says that clients find it.</summary>
+    /// <summary>The advertised client URLs.</summary>
     public IReadOnlyList<string> ClientUrls { get; init; } = [];
 }

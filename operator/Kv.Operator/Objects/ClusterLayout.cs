@@ -5,9 +5,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>One cluster as its objects see it: names, addresses and what the specification comes to once everything
-/// left out is filled in. Whatever needs a scheme or a host gets it from here, so that flags, probes, Services and
-/// the operator's own calls cannot differ.</summary>
+/// <summary>The names, addresses and effective settings of one cluster, with defaults applied. All schemes and hosts
+/// come from here, so flags, probes, Services and the operator's own calls stay consistent.</summary>
 public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults)
 {
     public const int ClientPort = 2379;
@@ -53,15 +52,15 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string PeerScheme => HasPeerTls ? "https" : "http";
 
-    /// <summary>The image of a node: the one that is asked for, unless members may not be taken to it, or not yet.
-    /// </summary>
+    /// <summary>The image for member pods: the requested one, or the current one while the upgrade is refused or waits
+    /// for its snapshot.</summary>
     public string Image => VersionRefusal is null && !AwaitsSnapshot ? AskedImage : cluster.Status!.Image!;
 
-    /// <summary>The image that all members have run, as long as another is only being tried: for what must not fail
-    /// with it.</summary>
+    /// <summary>The last image that ran on all members. Use it for work that must not fail because of an untested new
+    /// image.</summary>
     public string SettledImage => cluster.Status?.Image ?? Image;
 
-    /// <summary>Why members stay with the image that they have; null if they need not.</summary>
+    /// <summary>Why the requested image change is refused; null if it is not.</summary>
     public string? VersionRefusal
     {
         get
@@ -73,8 +72,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         }
     }
 
-    /// <summary>The step to another version that is asked for; null if none is, or none that may be taken. Back to the
-    /// image that all members have run is none.</summary>
+    /// <summary>The requested version change; null if there is none or it is refused. Rolling back to the last image
+    /// that ran on all members does not count.</summary>
     public UpgradeWanted? Upgrade
     {
         get
@@ -91,10 +90,10 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         }
     }
 
-    /// <summary>Where the snapshot before an upgrade is kept; null if nobody has said so.</summary>
+    /// <summary>The destination of the pre-upgrade snapshot; null if none is configured.</summary>
     public SnapshotDestination? UpgradeDestination => Spec.Upgrade?.Destination ?? Spec.Snapshots?.Destination;
 
-    /// <summary>Whether a snapshot comes before the image that is asked for.</summary>
+    /// <summary>Whether the upgrade is still waiting for its snapshot.</summary>
     public bool AwaitsSnapshot =>
         Upgrade is { TakesSnapshot: true, HasDestination: true } upgrade &&
         !(cluster.Status!.UpgradeSnapshot is { Step: not nameof(UpgradeSnapshotStep.Taking) } done &&
@@ -103,25 +102,25 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     private bool IsImageChange =>
         cluster.Status is { ClusterId: not null, Image: { } settled } && settled != AskedImage;
 
-    /// <summary>Whether somebody said that he knows better which versions go together.</summary>
+    /// <summary>Whether the user has disabled the version compatibility checks.</summary>
     public bool AllowsAnyVersion => cluster.GetAnnotation(Names.AllowUnsupportedUpgrade) == "true";
 
-    /// <summary>Where the specification names none, the one that the cluster was begun with: a newer operator does not
-    /// restart anybody.</summary>
+    /// <summary>If the spec names no image or version, the cluster keeps its image, so that upgrading the operator
+    /// restarts no members.</summary>
     private string AskedImage => Spec.Image
         ?? (Spec.Version is { } version ? $"{defaults.ImageRepository}:{version}" : null)
         ?? cluster.Status?.Image
         ?? $"{defaults.ImageRepository}:{defaults.DefaultVersion}";
 
-    /// <summary>Where members listen, which is not where they are reached.</summary>
+    /// <summary>The address that members bind to, as opposed to the one they advertise.</summary>
     public string ListenAddress => defaults.MemberAddress;
 
     public OperatorDefaults Defaults => defaults;
 
     public long VolumeBytes => new ResourceQuantity(Spec.Storage.Size).ToInt64();
 
-    /// <summary>Where the specification says none, it follows the volumes, and not before all of them have grown.
-    /// </summary>
+    /// <summary>The storage quota. By default it is derived from the volume size, and rises only after all volumes have
+    /// been expanded.</summary>
     public long QuotaBytes => Spec.Storage.Quota is { } quota
         ? new ResourceQuantity(quota).ToInt64()
         : cluster.Status?.DefaultQuota ?? DefaultQuotaOf(VolumeBytes);
@@ -136,7 +135,7 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string ClientUrlOf(string member) => $"{ClientScheme}://{HostOf(member)}:{ClientPort}";
 
-    /// <summary>The member whose peer URL this is; null if it is nobody of this cluster.</summary>
+    /// <summary>The name of the member with this peer URL; null if the URL is not one of this KvCluster's.</summary>
     public string? MemberAt(string peerUrl)
     {
         if (!Uri.TryCreate(peerUrl, UriKind.Absolute, out Uri? url))
@@ -145,7 +144,7 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         return string.Equals(url.Host, HostOf(member), StringComparison.OrdinalIgnoreCase) ? member : null;
     }
 
-    /// <summary>Names that certificates of the members are for.</summary>
+    /// <summary>The DNS names in the members' certificates.</summary>
     public IReadOnlyList<string> ServerNames() =>
     [
         ClientService,
@@ -159,7 +158,7 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public static string VolumeNameOf(string member) => $"data-{member}";
 
-    /// <summary>Labels by which Services and budgets choose pods; never changed, as selectors cannot be.</summary>
+    /// <summary>The pod selector of Services and the disruption budget. It must never change.</summary>
     public Dictionary<string, string> Selector() => new()
     {
         [Names.AppName] = Names.AppNameValue,
@@ -174,7 +173,7 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         [Names.Cluster] = Name,
     };
 
-    /// <summary>Metadata of an object that goes with the cluster.</summary>
+    /// <summary>Metadata for an object that the cluster owns and that is deleted with it.</summary>
     public V1ObjectMeta OwnedMetadata(string name) => new()
     {
         Name = name,

@@ -8,7 +8,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>The pod of a member: fit for the restricted profile, told only what it needs to start.</summary>
+/// <summary>Builds a member's pod. The pod meets the restricted Pod Security Standard and gets only the settings it
+/// needs to start.</summary>
 public static class MemberPod
 {
     private const string DataFolder = "/var/lib/kv";
@@ -17,10 +18,11 @@ public static class MemberPod
 
     internal const string Container = "kv-node";
 
-    /// <summary>Where a node keeps its data; the volume is one above, so that there is room beside it.</summary>
+    /// <summary>A subdirectory of the volume, so that other files can be stored next to it.</summary>
     internal const string DataDirectory = $"{DataFolder}/data";
 
-    /// <summary>Remembers that there was data. Unlike the volume, it is of the pod.</summary>
+    /// <summary>Records that the member has had data. The file is in the pod, so it survives if the volume is emptied.
+    /// </summary>
     internal const string MarkerFile = "/tmp/has-data";
 
     public static V1Pod Build(
@@ -36,8 +38,8 @@ public static class MemberPod
             $"--initial-cluster={told}",
             $"--initial-cluster-state={(start == PodStart.FormCluster ? "new" : "existing")}",
 
-            // The process may be started again with what counts for the first start alone, and by then its volume may
-            // have been emptied.
+            // A restarted container still has its bootstrap flags. The marker keeps it from bootstrapping again if its
+            // volume was emptied.
             .. start is PodStart.Resume or PodStart.Survive ? [] : new[] { $"--data-marker={MarkerFile}" },
             .. start == PodStart.Survive ? new[] { "--force-new-cluster=true" } : [],
         ];
@@ -59,8 +61,8 @@ public static class MemberPod
         return pod;
     }
 
-    /// <summary>What tells whether a pod is outdated: a hash of the pod as we would make it, not as the API server
-    /// has it, for that fills in defaults and may change images.</summary>
+    /// <summary>The hash that detects outdated pods. It covers the pod as the operator builds it, because the API
+    /// server adds defaults and may rewrite images.</summary>
     public static string HashOf(ClusterLayout layout)
     {
         V1Pod pod = Template(layout, "member");
@@ -74,7 +76,7 @@ public static class MemberPod
         pod.Spec.Containers?.FirstOrDefault(container => container.Name == Container)?.Args?
             .Any(argument => argument.StartsWith(prefix, StringComparison.Ordinal)) == true;
 
-    /// <summary>Labels and the like come in whatever order they were written in.</summary>
+    /// <summary>Sorts object keys, so that the order of labels and other maps does not affect the hash.</summary>
     private static JsonNode? Sorted(JsonNode? node) => node switch
     {
         JsonObject members => new JsonObject(
@@ -130,8 +132,8 @@ public static class MemberPod
         ],
         Resources = layout.Spec.Resources,
 
-        // A start may replay a long log; once it is over, a node that hangs is restarted after half a minute, and one
-        // that has lost its leader gets no clients.
+        // Startup may replay a long log. After startup, a hung member is restarted in 30 seconds, and a member without
+        // a leader gets no client traffic.
         StartupProbe = Probe("/livez", period: 1, failures: 900),
         LivenessProbe = Probe("/livez", period: 5, failures: 6),
         ReadinessProbe = Probe("/readyz", period: 2, failures: 2),
@@ -176,7 +178,7 @@ public static class MemberPod
         Secret = new V1SecretVolumeSource { SecretName = secret, DefaultMode = 0x1A0 /* 0640 */ },
     };
 
-    /// <summary>Probes are asked on the port of metrics: it needs no certificate, and is no client's.</summary>
+    /// <summary>Probes use the metrics port, which needs no certificate and carries no client traffic.</summary>
     private static V1Probe Probe(string path, int period, int failures) => new()
     {
         HttpGet = new V1HTTPGetAction { Path = path, Port = "metrics" },

@@ -3,8 +3,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>The claim of a member's volume. It has no owner reference: volumes go when the operator has seen that they
-/// may, never because an object that is gone takes them with it.</summary>
+/// <summary>Builds a member's PersistentVolumeClaim. It has no owner reference, so garbage collection never deletes it;
+/// the operator does, once that is safe.</summary>
 public static class MemberVolume
 {
     public static V1PersistentVolumeClaim Build(ClusterLayout layout, string member)

@@ -3,8 +3,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>The flags of a node, in the order of its own list of flags; those that only count for its first start are
-/// added by <see cref="MemberPod"/>.</summary>
+/// <summary>Builds the kv-node flags, in the order of kv-node's own flag list. <see cref="MemberPod"/> adds the
+/// bootstrap flags.</summary>
 internal static class NodeFlags
 {
     public const string RequireClientCertificate = "--client-cert-auth=true";

@@ -3,8 +3,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>The environment of a node. What is for export alone is there only if <c>spec.env</c> says something, so
-/// that members of clusters which export nothing stay as they are.</summary>
+/// <summary>Builds the environment of kv-node. Telemetry variables are added only if <c>spec.env</c> is set, so that
+/// pods of other clusters stay unchanged.</summary>
 internal static class NodeVariables
 {
     private const string ResourceAttributes = $"{EnvVariable.Prefix}RESOURCE_ATTRIBUTES";
@@ -17,7 +17,7 @@ internal static class NodeVariables
         if (layout.Spec.Env is not { Count: > 0 } given)
             yield break;
 
-        // Kubernetes puts into a value what stands before it.
+        // These come first, because Kubernetes expands $(NAME) only for variables defined earlier.
         yield return FromField("NODE_NAME", "spec.nodeName");
         yield return FromField("HOST_IP", "status.hostIP");
         if (given.All(variable => variable.Name != ResourceAttributes))
@@ -52,13 +52,14 @@ internal static class NodeVariables
             yield return new V1EnvVar { Name = $"{Etcdctl}ENDPOINTS", Value = layout.ClientUrlOf(member) };
     }
 
-    /// <summary>Whether it is for whatever runs from the node's image, and not for its server alone.</summary>
+    /// <summary>Whether the variable applies to every container that runs the kv-node image, not only to the server.
+    /// </summary>
     public static bool IsForAll(V1EnvVar variable) =>
         variable.ValueFrom is null && !variable.Name.StartsWith(EnvVariable.Prefix, StringComparison.Ordinal) &&
         !variable.Name.StartsWith(Etcdctl, StringComparison.Ordinal);
 
-    // By the names of OpenTelemetry's conventions for services and for Kubernetes. Of two of one name the node takes
-    // the later, so that whatever is given goes before these.
+    // The names follow OpenTelemetry's semantic conventions for services and Kubernetes. For duplicates kv-node uses
+    // the last value, so the user's attributes override these.
     private static string Attributes(ClusterLayout layout, string member) => string.Join(
         ',',
         $"service.name={layout.Name}",

@@ -2,20 +2,20 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>What an installation of the operator decides for all clusters.</summary>
+/// <summary>Operator-wide settings that apply to all clusters.</summary>
 public sealed record OperatorDefaults
 {
-    /// <summary>Where images of the node are, without tag; the tag is the version.</summary>
+    /// <summary>The kv-node image without a tag. The version is used as the tag.</summary>
     public string ImageRepository { get; init; } = "kvoperator/kv-node";
 
-    /// <summary>Version of clusters that name none.</summary>
+    /// <summary>The version for clusters that do not specify one.</summary>
     public string DefaultVersion { get; init; } = "3.7.1";
 
-    /// <summary>What names of Services end in.</summary>
+    /// <summary>The DNS suffix of Service names.</summary>
     public string ClusterDomain { get; init; } = "cluster.local";
 
-    /// <summary>Address that members listen on, as it stands in a URL. All, as a port that is forwarded comes in at
-    /// localhost; <c>$(POD_IP)</c> where pods share one network.</summary>
+    /// <summary>The host in the members' listen URLs. The default is all interfaces, because port forwarding connects
+    /// to localhost. Use <c>$(POD_IP)</c> if pods share a network namespace.</summary>
     public string MemberAddress { get; init; } = "0.0.0.0";
 
     /// <summary>The networks in which etcd clusters can be adopted; null allows all.</summary>

@@ -2,10 +2,10 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>What pods take of a quota.</summary>
+/// <summary>Computes how much of a ResourceQuota a pod uses.</summary>
 internal static class PodDemand
 {
-    /// <summary>Whether a pod takes more of anything than another, whose place it is to have.</summary>
+    /// <summary>Whether a pod needs more of any resource than the pod it replaces.</summary>
     public static bool IsLarger(V1Pod pod, V1Pod than)
     {
         Dictionary<string, decimal> has = SumOf(than);
@@ -26,7 +26,7 @@ internal static class PodDemand
         {
             yield return ($"limits.{name}", amount);
             if (needs!.Requests?.ContainsKey(name) != true)
-                yield return ($"requests.{name}", amount); // who names a limit only requests as much
+                yield return ($"requests.{name}", amount); // the request defaults to the limit
         }
     }
 }

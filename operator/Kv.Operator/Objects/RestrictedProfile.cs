@@ -2,7 +2,7 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>What makes the pods that run the node's image fit for the restricted profile of pod security.</summary>
+/// <summary>Security contexts that make kv-node pods meet the restricted Pod Security Standard.</summary>
 internal static class RestrictedProfile
 {
     private const long User = 65532;

@@ -2,8 +2,8 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>How a container of the node reaches a store that speaks S3: flags of its commands, and variables that come
-/// from a Secret. The same for whoever writes, deletes or reads a snapshot.</summary>
+/// <summary>The flags and Secret-backed variables with which a kv-node container accesses S3 to write, read or delete a
+/// snapshot.</summary>
 public static class S3Access
 {
     private const string AccessKeyId = "accessKeyId";
@@ -21,7 +21,7 @@ public static class S3Access
             yield return $"--s3-region={region}";
     }
 
-    /// <param name="secret">Its name; null for a volume, or with workload identity.</param>
+    /// <param name="secret">The Secret's name; null for a volume or with workload identity.</param>
     public static IEnumerable<V1EnvVar> Variables(string? secret)
     {
         if (secret is null)

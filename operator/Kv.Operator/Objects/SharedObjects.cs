@@ -4,11 +4,11 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>What all members of a cluster share.</summary>
+/// <summary>Builds a cluster's Services, PodDisruptionBudget and NetworkPolicy.</summary>
 public static class SharedObjects
 {
-    /// <summary>Gives every pod its name. Also before it is ready: members find each other by it while they start.
-    /// </summary>
+    /// <summary>The headless Service that gives each pod its DNS name. It includes unready pods, because members must
+    /// find each other during startup.</summary>
     public static V1Service PeerService(ClusterLayout layout) => new()
     {
         Metadata = layout.OwnedMetadata(layout.PeerService),
@@ -26,7 +26,7 @@ public static class SharedObjects
         },
     };
 
-    /// <summary>Chooses voters that are ready: a learner would refuse what clients ask.</summary>
+    /// <summary>Selects only ready voters, because learners reject client requests.</summary>
     public static V1Service ClientService(ClusterLayout layout)
     {
         V1ObjectMeta metadata = layout.OwnedMetadata(layout.ClientService);
@@ -47,8 +47,8 @@ public static class SharedObjects
         };
     }
 
-    /// <summary>Keeps a quorum of as many voters as there are or are to be, whichever is more, so that it does not
-    /// give way while members come and go.</summary>
+    /// <summary>Protects a quorum of the current or the desired number of voters, whichever is larger, so that the
+    /// budget does not loosen during scaling.</summary>
     public static V1PodDisruptionBudget Budget(ClusterLayout layout, int voters)
     {
         int size = Math.Max(voters, layout.Spec.Replicas);
@@ -63,7 +63,7 @@ public static class SharedObjects
                 MinAvailable = mayEndLast ? 0 : new Quorum(size, size).Size,
                 Selector = new V1LabelSelector { MatchLabels = selector },
 
-                // One that does not serve gives nothing, and must not keep a node from being drained.
+                // An unhealthy member does not contribute to the quorum, so it must not block a node drain.
                 UnhealthyPodEvictionPolicy = "AlwaysAllow",
             },
         };

@@ -5,13 +5,13 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>How members keep apart from each other.</summary>
+/// <summary>Builds the scheduling rules that spread members across nodes and zones.</summary>
 internal static class Spread
 {
     private const string HostKey = "kubernetes.io/hostname";
     private const string ZoneKey = "topology.kubernetes.io/zone";
 
-    /// <exception cref="JsonException">What was given is no affinity.</exception>
+    /// <exception cref="JsonException">The spec's affinity is invalid.</exception>
     public static V1Affinity? Affinity(ClusterLayout layout)
     {
         SchedulingSpec scheduling = layout.Spec.Scheduling ?? new SchedulingSpec();

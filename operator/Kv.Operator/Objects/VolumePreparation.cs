@@ -6,21 +6,20 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>What is done to the volume of a member before its node starts, by a container of the node's own image. Each
-/// does nothing if it has been done, so that a pod may start as often as it likes; what fails is the last line of
-/// its log, from where it comes into the status of the cluster.</summary>
+/// <summary>Builds the init containers that prepare a member's volume, using the kv-node image. They are idempotent, so
+/// the pod can restart safely. On failure, their last log line appears in the cluster's status.</summary>
 public static class VolumePreparation
 {
     private const string SnapshotVolume = "snapshot";
     private const string SnapshotFolder = "/snapshot";
 
-    /// <summary>The URL of a file in a claim that is mounted for it.</summary>
+    /// <summary>The URL of a file in the mounted snapshot claim.</summary>
     public static string UrlOf(string pathInClaim) => $"file://{SnapshotFolder}/{Escape(pathInClaim)}";
 
-    /// <summary>The URL of an object in a store.</summary>
+    /// <summary>The URL of an S3 object.</summary>
     public static string UrlOf(string bucket, string key) => $"s3://{bucket}/{Escape(key)}";
 
-    /// <summary>Makes the data directory of the first member from a snapshot.</summary>
+    /// <summary>Restores the first member's data directory from a snapshot.</summary>
     public static void Restore(V1Pod pod, ClusterLayout layout, string member, RestoreSource source)
     {
         string peerUrl = layout.PeerUrlOf(member);
@@ -59,7 +58,7 @@ public static class VolumePreparation
         }
     }
 
-    /// <summary>Keeps a copy of the data of a member that is about to be forced to go on alone.</summary>
+    /// <summary>Backs up a member's data before it starts with --force-new-cluster.</summary>
     public static void Keep(V1Pod pod, RecoveryRecord recovery)
     {
         string number = recovery.Number.ToString(CultureInfo.InvariantCulture);
@@ -74,7 +73,7 @@ public static class VolumePreparation
         pod.SetAnnotation(Names.Recovery, number);
     }
 
-    /// <summary>A container like the node's, less what only a server needs.</summary>
+    /// <summary>Adds an init container based on the kv-node container, without the server-only settings.</summary>
     private static V1Container Add(V1Pod pod, string name, List<string> arguments)
     {
         V1Container node = pod.Spec.Containers![0];

@@ -7,7 +7,7 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>One cluster: how it is, what is being done and why, its members, its snapshots, its conditions.</summary>
+/// <summary>Renders one cluster: its state, current operation, members, snapshots and conditions.</summary>
 internal sealed class ClusterPart(
     V1KvCluster cluster, IReadOnlyList<V1KvSnapshot> snapshots, IReadOnlyList<RecordedEvent> events)
 {
@@ -15,7 +15,7 @@ internal sealed class ClusterPart(
 
     private string Name => $"{cluster.Namespace()}/{cluster.Name()}";
 
-    /// <summary>What anchors and the elements of this part are called by. A namespace has no dot.</summary>
+    /// <summary>The HTML ID of this section. It is unambiguous because a namespace cannot contain a dot.</summary>
     private string Id => $"c-{cluster.Namespace()}.{cluster.Name()}";
 
     public Markup Write()
@@ -68,7 +68,7 @@ internal sealed class ClusterPart(
                 Shown.Text(each.Note),
             }));
 
-    /// <summary>What the operator is doing, and why; or what it waits for.</summary>
+    /// <summary>Renders the operator's current action and its reason, or what it is waiting for.</summary>
     private Markup Doing(ClusterState state)
     {
         if (state == ClusterState.New)
@@ -86,8 +86,7 @@ internal sealed class ClusterPart(
             """);
     }
 
-    /// <summary>The reasons are words that docs/troubleshooting.md explains, so they are shown as they are written
-    /// there.</summary>
+    /// <summary>Reasons are shown verbatim, so that users can look them up in docs/troubleshooting.md.</summary>
     private Markup Trouble(ClusterState state)
     {
         V1Condition? condition = state switch

@@ -3,7 +3,7 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>How a cluster is, in the order in which somebody wants to see them.</summary>
+/// <summary>The overall state of a cluster, most urgent first.</summary>
 public enum ClusterState
 {
     Down,
@@ -15,7 +15,7 @@ public enum ClusterState
     Healthy,
 }
 
-/// <summary>One word for the conditions of a cluster.</summary>
+/// <summary>Summarizes a cluster's conditions as one state.</summary>
 public static class ClusterStates
 {
     public static ClusterState Of(V1KvCluster cluster)
@@ -35,7 +35,6 @@ public static class ClusterStates
         };
     }
 
-    /// <summary>As people read it.</summary>
     public static string TextOf(ClusterState state) => state switch
     {
         ClusterState.Down => "No quorum",

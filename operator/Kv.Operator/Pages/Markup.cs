@@ -5,9 +5,9 @@ using System.Text;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>A piece of HTML. It is made of interpolated texts alone, whose literal parts stand as they are and whose
-/// holes are escaped unless they are markup themselves: what comes from objects cannot become markup, since there is no
-/// way to make markup of a text.</summary>
+/// <summary>An HTML fragment, built from an interpolated string. Literal parts are kept, and interpolated values are
+/// escaped unless they are Markup. There is no conversion from string, so data from Kubernetes objects cannot inject
+/// HTML.</summary>
 public sealed class Markup
 {
     private readonly string _text;
@@ -22,14 +22,14 @@ public sealed class Markup
 
     public override string ToString() => _text;
 
-    /// <summary>For what is part of the program itself and too long to stand in its source.</summary>
+    /// <summary>Does not escape its input. Use it only for the program's embedded resources.</summary>
     internal static Markup OfConstant(string before, string constant, string after) => new(before + constant + after);
 
-    /// <summary>What the compiler calls for the parts of an interpolated text.</summary>
+    /// <summary>The interpolated string handler that escapes values.</summary>
     [InterpolatedStringHandler]
     public readonly struct Builder(int literalLength, int holes)
     {
-        /// <summary>A text of an object may be as long as an object; nobody reads more than this.</summary>
+        /// <summary>Values from Kubernetes objects can be very long, so they are truncated to this length.</summary>
         public const int TextMax = 2000;
 
         private readonly StringBuilder _text = new(literalLength + (holes * 16));

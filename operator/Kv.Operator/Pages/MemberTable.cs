@@ -4,7 +4,7 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>The members of a cluster, a line for each.</summary>
+/// <summary>Renders the table of a cluster's members.</summary>
 internal sealed class MemberTable(V1KvCluster cluster)
 {
     private static readonly string[] Columns = ["Member", "Role", "Healthy", "Version", "Database", "Node", "State"];
@@ -38,7 +38,7 @@ internal sealed class MemberTable(V1KvCluster cluster)
             """);
     }
 
-    /// <summary>A specification that is not valid may have no size that can be read.</summary>
+    /// <summary>The quota may be unparsable if the spec is invalid.</summary>
     private long? Quota() => ResourceQuantity.TryParse(cluster.Spec.Storage.Quota, out ResourceQuantity? quota)
         ? quota!.ToInt64()
         : cluster.Status?.DefaultQuota;

@@ -4,19 +4,20 @@ using System.Text;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>The style and the script of the page. They are part of it, and the policy names their hashes: nothing else
-/// is run or fetched, whatever might get into the page.</summary>
+/// <summary>The page's inline style and script. The Content-Security-Policy allows only their hashes, so injected
+/// content cannot run or load anything.</summary>
 internal static class PageAssets
 {
     private static readonly string StyleText = Read("status.css");
     private static readonly string ScriptText = Read("status.js");
 
-    /// <summary>Both are constants of the program, and the only markup that is not written as such.</summary>
+    /// <summary>The style and script are embedded resources, and the only markup that does not come from a string
+    /// literal.</summary>
     public static Markup Style { get; } = Markup.OfConstant("<style>", StyleText, "</style>");
 
     public static Markup Script { get; } = Markup.OfConstant("<script>", ScriptText, "</script>");
 
-    /// <summary>The value of the header Content-Security-Policy.</summary>
+    /// <summary>The Content-Security-Policy header.</summary>
     public static string Policy { get; } =
         $"default-src 'none'; style-src '{HashOf(StyleText)}'; script-src '{HashOf(ScriptText)}'; " +
         "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";

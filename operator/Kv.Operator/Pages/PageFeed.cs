@@ -1,22 +1,23 @@
 namespace Kv.Operator.Pages;
 
-/// <summary>The page as it is now, for all who look: it is made anew at most once a second, however many look and
-/// however much happens, and only if something has happened.</summary>
-/// <param name="read">Reads the caches.</param>
-/// <param name="time">By which a second is measured.</param>
+/// <summary>Caches the rendered page for all viewers. After a change it is rendered again, at most once a second.
+/// </summary>
+/// <param name="read">Reads the informer caches.</param>
+/// <param name="time">The clock.</param>
 internal sealed class PageFeed(Func<PageScene> read, TimeProvider time)
 {
-    /// <summary>Between two views.</summary>
+    /// <summary>The minimum interval between renders.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Whether this process is well is not told by any change, so that is looked at again by then.</summary>
+    /// <summary>The maximum age of a render. Needed because changes in the process's own health raise no notification.
+    /// </summary>
     public static readonly TimeSpan ViewMax = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
     private TaskCompletionSource _changed = NewChange();
     private Look? _last;
 
-    /// <summary>Something that is shown may have become another. Never waits.</summary>
+    /// <summary>Signals that displayed data may have changed. Never blocks.</summary>
     public void OnChange()
     {
         TaskCompletionSource changed;
@@ -30,7 +31,7 @@ internal sealed class PageFeed(Func<PageScene> read, TimeProvider time)
         changed.TrySetResult();
     }
 
-    /// <summary>The page, at most a second old if something has happened since.</summary>
+    /// <summary>Returns the page, at most a second out of date.</summary>
     public Look Read()
     {
         lock (_gate)
@@ -38,7 +39,7 @@ internal sealed class PageFeed(Func<PageScene> read, TimeProvider time)
             if (_last is { } last && IsFresh(last))
                 return last;
 
-            // Taken anew before the caches are read: what happens meanwhile is a change to what was read.
+            // Reset the signal before reading the caches, so that a concurrent change is not missed.
             if (_changed.Task.IsCompleted)
                 _changed = NewChange();
             Task changed = _changed.Task;
@@ -55,9 +56,9 @@ internal sealed class PageFeed(Func<PageScene> read, TimeProvider time)
 
     private static TaskCompletionSource NewChange() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>A view.</summary>
-    /// <param name="View">What to show.</param>
-    /// <param name="Changed">Ends when there may be something else to show.</param>
-    /// <param name="At">When it was made, a time stamp.</param>
+    /// <summary>One render of the page.</summary>
+    /// <param name="View">The content.</param>
+    /// <param name="Changed">Completes when the content may be out of date.</param>
+    /// <param name="At">The timestamp of the render.</param>
     internal sealed record Look(PageView View, Task Changed, long At);
 }

@@ -3,8 +3,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>All that the status page shows, as the caches have it at one moment. The objects belong to the caches and
-/// are only read.</summary>
+/// <summary>The data shown on the status page. The objects are shared with the informer caches and must not be
+/// modified.</summary>
 public sealed record PageScene
 {
     public IReadOnlyList<V1KvCluster> Clusters { get; init; } = [];
@@ -14,18 +14,18 @@ public sealed record PageScene
     /// <summary>Newest first.</summary>
     public IReadOnlyList<RecordedEvent> Events { get; init; } = [];
 
-    /// <summary>Namespaces that are looked at; empty for all.</summary>
+    /// <summary>The watched namespaces; empty for all.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];
 
-    /// <summary>Version of clusters that name none.</summary>
+    /// <summary>The version for clusters that do not specify one.</summary>
     public string DefaultVersion { get; init; } = "";
 
-    /// <summary>Whether this process works, or another one does.</summary>
+    /// <summary>Whether this replica is the leader.</summary>
     public bool Leads { get; init; }
 
-    /// <summary>Whether the caches have been filled once: until then nothing is known.</summary>
+    /// <summary>False until the caches have synced.</summary>
     public bool AreCachesFilled { get; init; } = true;
 
-    /// <summary>What is wrong with this process; null if nothing is.</summary>
+    /// <summary>This process's health problem; null if it is healthy.</summary>
     public string? Trouble { get; init; }
 }

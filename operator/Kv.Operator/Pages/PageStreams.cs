@@ -4,16 +4,16 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>Server-sent events: each stream begins with all parts of the page, and is then told those that have
-/// changed, at most once a second. There is a bound to the streams; who does not read is dropped.</summary>
-/// <param name="feed">What to tell.</param>
-/// <param name="time">Of the pauses.</param>
+/// <summary>Streams page updates as server-sent events. A stream gets all sections first, then the changed ones at most
+/// once a second. The number of streams is limited, and clients that stop reading are disconnected.</summary>
+/// <param name="feed">The source of the page.</param>
+/// <param name="time">The clock for delays.</param>
 /// <param name="stop">Ends all streams.</param>
 internal sealed class PageStreams(PageFeed feed, TimeProvider time, CancellationToken stop)
 {
     public const int StreamsMax = 32;
 
-    /// <summary>A line that says nothing, so that whoever is in between does not take the stream for dead.</summary>
+    /// <summary>The interval of keep-alive comments, which stop proxies from closing an idle stream.</summary>
     public static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(15);
 
     private const string RetrySeconds = "15";
@@ -25,7 +25,7 @@ internal sealed class PageStreams(PageFeed feed, TimeProvider time, Cancellation
     /// <summary>How long a client may take to read what it was sent.</summary>
     public TimeSpan WriteMax { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How many there are now.</summary>
+    /// <summary>The number of open streams.</summary>
     public int Count => Volatile.Read(ref _count);
 
     public async Task ServeAsync(HttpContext context)
@@ -45,7 +45,7 @@ internal sealed class PageStreams(PageFeed feed, TimeProvider time, Cancellation
         }
         catch (OperationCanceledException)
         {
-            // The client has gone, or was dropped, or the process ends.
+            // The client disconnected or was dropped, or the process is stopping.
         }
         finally
         {
@@ -84,7 +84,8 @@ internal sealed class PageStreams(PageFeed feed, TimeProvider time, Cancellation
         }
     }
 
-    /// <summary>The parts that are not as they were told; a comment if there are none.</summary>
+    /// <summary>Builds an event with the sections that changed since the last one, or an SSE comment if none did.
+    /// </summary>
     private static string MessageOf(PageView view, Dictionary<string, string> told)
     {
         PageView.Part[] changed = [.. view.Parts.Where(part => told.GetValueOrDefault(part.Id) != part.Mark)];
@@ -95,7 +96,7 @@ internal sealed class PageStreams(PageFeed feed, TimeProvider time, Cancellation
         foreach (PageView.Part part in view.Parts)
             told[part.Id] = part.Mark;
 
-        // JSON has no line ends of its own, which would end the message.
+        // Compact JSON contains no line breaks, which would end the event.
         string json = JsonSerializer.Serialize(
             new
             {

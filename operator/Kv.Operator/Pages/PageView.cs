@@ -6,10 +6,11 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>The page at one moment, in parts that can be replaced one by one: the summary, and each cluster.</summary>
+/// <summary>The rendered page, in sections that can be replaced individually: the summary and one per cluster.
+/// </summary>
 internal sealed class PageView
 {
-    /// <summary>More would be a page that nobody reads and each stream pays for. Those in trouble come first.</summary>
+    /// <summary>Limits the size of the page and of each stream. Clusters with problems are listed first.</summary>
     public const int ClustersMax = 200;
 
     private const string Summary = "summary";
@@ -43,7 +44,7 @@ internal sealed class PageView
         ]);
     }
 
-    /// <summary>The whole page.</summary>
+    /// <summary>Renders the whole HTML document.</summary>
     public Markup Write() => Markup.Of(
         $"""
         <!DOCTYPE html>
@@ -69,14 +70,14 @@ internal sealed class PageView
 
         """);
 
-    /// <summary>A part that can be replaced.</summary>
+    /// <summary>A replaceable section of the page.</summary>
     internal sealed class Part
     {
         private const int MarkBytes = 9;
 
-        /// <param name="id">By which it is known from one view to the next.</param>
-        /// <param name="news">What is read out when it becomes another; nothing if empty.</param>
-        /// <param name="inner">What is in it.</param>
+        /// <param name="id">Identifies the section across renders.</param>
+        /// <param name="news">Text that screen readers announce when it changes; may be empty.</param>
+        /// <param name="inner">The content.</param>
         public Part(string id, string news, Markup inner)
         {
             Id = id;
@@ -92,7 +93,7 @@ internal sealed class PageView
 
         public string Id { get; }
 
-        /// <summary>Differs when the content does.</summary>
+        /// <summary>A hash of the content.</summary>
         public string Mark { get; }
 
         public Markup Element { get; }

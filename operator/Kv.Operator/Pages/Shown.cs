@@ -3,16 +3,17 @@ using Kv.Kubernetes.Json;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>Values as people read them.</summary>
+/// <summary>Formats values for display.</summary>
 internal static class Shown
 {
     private static readonly string[] Units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
 
-    /// <summary>What stands where nothing is known; read out as a word.</summary>
+    /// <summary>The placeholder for a missing value. Screen readers announce it as "unknown".</summary>
     public static Markup Nothing { get; } = Markup.Of(
         $"""<span class="none">–<span class="unseen">unknown</span></span>""");
 
-    /// <summary>A moment in UTC. A script makes of it how long ago that is, and keeps this as its title.</summary>
+    /// <summary>Renders a UTC time. The page's script turns it into a relative time and keeps the original as a
+    /// tooltip.</summary>
     public static Markup Time(DateTime? time)
     {
         if (time is not { } given)
@@ -25,7 +26,7 @@ internal static class Shown
 
     public static Markup Text(string? text) => string.IsNullOrEmpty(text) ? Nothing : Markup.Of($"{text}");
 
-    /// <summary>A name as it is written on a command line.</summary>
+    /// <summary>Renders a name in code font.</summary>
     public static Markup Code(string? text) =>
         string.IsNullOrEmpty(text) ? Nothing : Markup.Of($"<code>{text}</code>");
 

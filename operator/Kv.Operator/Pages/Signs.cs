@@ -1,7 +1,7 @@
 namespace Kv.Operator.Pages;
 
-/// <summary>A shape for each state, so that nothing is said by colour alone. It is not read out: a word always stands
-/// beside it.</summary>
+/// <summary>An icon for each state, so that colour is not the only cue. Icons are hidden from screen readers because
+/// each has a text label.</summary>
 internal static class Signs
 {
     public static Markup Good { get; } = Path("M3 8.5l3.2 3.2L13 5");

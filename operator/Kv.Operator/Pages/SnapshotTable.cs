@@ -4,10 +4,10 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>The snapshots of a cluster: what is under way, then the newest.</summary>
-/// <param name="id">Of the part of the cluster.</param>
-/// <param name="cluster">Its name, for people.</param>
-/// <param name="snapshots">All of this cluster.</param>
+/// <summary>Renders a cluster's snapshots: unfinished ones first, then the newest.</summary>
+/// <param name="id">The HTML ID of the cluster's section.</param>
+/// <param name="cluster">The cluster's display name.</param>
+/// <param name="snapshots">All snapshots of the cluster.</param>
 internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1KvSnapshot> snapshots)
 {
     private const int RowsMax = 5;

@@ -2,16 +2,16 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>The page of the operator for people: <c>/</c> is the page, <c>/events</c> what keeps it fresh. It shows
-/// what the caches hold and asks nobody, neither the API nor a member; it can only be read.</summary>
+/// <summary>The read-only status page: <c>/</c> serves the HTML and <c>/events</c> streams updates. It uses only the
+/// informer caches and never queries the API server or a member.</summary>
 public sealed class StatusPage
 {
     private readonly PageFeed _feed;
     private readonly PageStreams _streams;
 
     /// <param name="read">Reads the caches; called at most once a second.</param>
-    /// <param name="time">Of pauses.</param>
-    /// <param name="stop">Ends what is being told.</param>
+    /// <param name="time">The clock for delays.</param>
+    /// <param name="stop">Ends the event streams.</param>
     public StatusPage(Func<PageScene> read, TimeProvider time, CancellationToken stop)
         : this(new PageFeed(read, time), time, stop)
     {
@@ -24,7 +24,7 @@ public sealed class StatusPage
     {
     }
 
-    /// <summary>Something that is shown may have changed.</summary>
+    /// <summary>Signals that displayed data may have changed.</summary>
     public void OnChange() => _feed.OnChange();
 
     /// <summary>Answers <c>/</c>.</summary>

@@ -2,12 +2,12 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Pages;
 
-/// <summary>What concerns all: this process, and how many clusters are how.</summary>
-/// <param name="scene">All that is known.</param>
-/// <param name="shown">Clusters that the page shows.</param>
+/// <summary>Renders the summary: this process's state and the number of clusters in each state.</summary>
+/// <param name="scene">The page's data.</param>
+/// <param name="shown">The number of clusters on the page.</param>
 internal sealed class SummaryPart(PageScene scene, int shown)
 {
-    /// <summary>A manifest to begin with, as in docs/install.md.</summary>
+    /// <summary>The starter manifest from docs/install.md.</summary>
     private const string FirstCluster =
         """
         kubectl apply -f - <<EOF

@@ -1,13 +1,13 @@
 namespace Kv.Operator.Pages;
 
-/// <summary>A table that is read out as one: with a caption, and heads of its columns and rows.</summary>
+/// <summary>Renders an accessible table, with a caption and column and row headers.</summary>
 internal static class Tables
 {
-    /// <param name="id">Of the element that is scrolled where the screen is narrow: it can be reached by keyboard, and
-    /// the script finds it again.</param>
-    /// <param name="caption">What the table is about.</param>
-    /// <param name="columns">Their heads.</param>
-    /// <param name="rows">A cell for each column; the first is the head of its row.</param>
+    /// <param name="id">The ID of the focusable wrapper that scrolls on narrow screens. The script uses it to find the
+    /// wrapper after an update.</param>
+    /// <param name="caption">The table's caption.</param>
+    /// <param name="columns">The column headers.</param>
+    /// <param name="rows">One cell per column; the first is the row header.</param>
     public static Markup Of(string id, string caption, IReadOnlyList<string> columns, IEnumerable<Markup[]> rows)
     {
         var heads = Markup.Join(columns.Select(column => Markup.Of($"""<th scope="col">{column}</th>""")));

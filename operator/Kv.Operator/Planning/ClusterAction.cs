@@ -2,8 +2,8 @@ using Kv.Operator.Planning.Rules;
 
 namespace Kv.Operator.Planning;
 
-/// <summary>Why nothing can be done until somebody, or time, changes the world. Each is a reason in the conditions of
-/// the cluster, and has its paragraph in docs/troubleshooting.md.</summary>
+/// <summary>Why the operator is blocked until a user intervenes or conditions change. Each value is a condition reason
+/// and is documented in docs/troubleshooting.md.</summary>
 public enum Obstacle
 {
     InvalidSpec,
@@ -32,34 +32,35 @@ public enum Obstacle
     ResumeUncertain,
 }
 
-/// <summary>How a member's process is told to start.</summary>
+/// <summary>How a member's process starts.</summary>
 public enum PodStart
 {
-    /// <summary>Form a cluster of one. Said to the seed alone, and never again once the cluster's id is
-    /// known.</summary>
+    /// <summary>Bootstrap a one-member cluster. Used only for the first member, and never once the cluster ID is known.
+    /// </summary>
     FormCluster,
 
-    /// <summary>Join, having been added as a learner.</summary>
+    /// <summary>Join the cluster after being added as a learner.</summary>
     JoinCluster,
 
-    /// <summary>Go on with the data that is there. Told of no other member, so an emptied volume ends it at once
-    /// rather than letting it vote without its memory.</summary>
+    /// <summary>Start from existing data. No initial peers are passed, so a member with an emptied volume exits instead
+    /// of voting without its Raft state.</summary>
     Resume,
 
-    /// <summary>Keep a copy of the data, and go on as the only member, whoever else the data knows.</summary>
+    /// <summary>Back up the data, then start as the only member (--force-new-cluster).</summary>
     Survive,
 }
 
-/// <summary>One thing to do to a cluster, and why. Each may be done twice: the operator can die between doing it and
-/// seeing that it is done. <see cref="Intend"/> is what is written down before.</summary>
+/// <summary>One action on a cluster, with its reason. Actions must be idempotent, because the operator can crash before
+/// it observes the result. <see cref="Intend"/> returns the record to save before the action runs.</summary>
 public abstract record ClusterAction(string Why)
 {
     public virtual ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) => record;
 
-    /// <summary>What is written down once it is done. That may be lost, and so must cost no more than time.</summary>
+    /// <summary>Returns the record to save after the action. This write can be lost, so safety must not depend on it.
+    /// </summary>
     public virtual ClusterRecord Conclude(ClusterRecord record, DateTimeOffset now) => record;
 
-    /// <summary>Whether it changes nothing in the world nor in the record.</summary>
+    /// <summary>Whether the action changes neither the cluster nor its record.</summary>
     public virtual bool IsPassive => false;
 
     public sealed record Nothing(string Why) : ClusterAction(Why)
@@ -77,12 +78,12 @@ public abstract record ClusterAction(string Why)
         public override bool IsPassive => true;
     }
 
-    /// <summary>Adds the finalizer: from now on the cluster is not gone before we let it go.</summary>
+    /// <summary>Adds the finalizer, so that deleting the cluster waits for the operator's cleanup.</summary>
     public sealed record TakeInHand(string Why) : ClusterAction(Why);
 
     public sealed record LetGo(string Why) : ClusterAction(Why);
 
-    // What is only written down.
+    // Actions that only update the record.
 
     public sealed record LatchCluster(ulong ClusterId, string Why) : ClusterAction(Why)
     {
@@ -106,7 +107,7 @@ public abstract record ClusterAction(string Why)
             };
     }
 
-    /// <summary>Writes down again what the record has lost.</summary>
+    /// <summary>Restores a member that is missing from the record.</summary>
     public sealed record Recall(string Member, int Serial, MemberPhase Phase, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
@@ -144,12 +145,12 @@ public abstract record ClusterAction(string Why)
             ClusterRecord next = record with { Recovery = record.Recovery! with { Step = Step } };
             return Step switch
             {
-                // It votes, whatever was to become of it.
+                // The survivor becomes a regular voter, regardless of its previous phase.
                 RecoveryStep.Forcing => next.Change(
                     record.Recovery.Survivor,
                     member => member with { Phase = MemberPhase.Ready, Since = now, Reason = Why }),
 
-                // Another cluster is to form.
+                // Clear the ID so that a new cluster can form.
                 RecoveryStep.Seeding => next with { ClusterId = 0 },
                 _ => next,
             };
@@ -173,7 +174,7 @@ public abstract record ClusterAction(string Why)
                 };
     }
 
-    /// <summary>A snapshot that was asked for has been found right.</summary>
+    /// <summary>Records that the pre-upgrade snapshot has been verified.</summary>
     public sealed record AcceptSnapshot(string Name, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) => record with
@@ -182,7 +183,7 @@ public abstract record ClusterAction(string Why)
         };
     }
 
-    /// <summary>Members that run this image are taken to another without a snapshot.</summary>
+    /// <summary>Records that the upgrade from this image proceeds without a snapshot.</summary>
     public sealed record SkipSnapshot(string From, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) => record with
@@ -191,9 +192,9 @@ public abstract record ClusterAction(string Why)
         };
     }
 
-    // What is done to objects of Kubernetes.
+    // Actions on Kubernetes objects.
 
-    /// <summary>Asks for a snapshot before members that run an image are taken to another.</summary>
+    /// <summary>Requests the pre-upgrade snapshot.</summary>
     public sealed record TakeSnapshot(string Name, int Attempt, DateTimeOffset At, string From, string Why)
         : ClusterAction(Why)
     {
@@ -201,19 +202,18 @@ public abstract record ClusterAction(string Why)
             record with { UpgradeSnapshot = new UpgradeSnapshot(From, Name, Attempt, At) };
     }
 
-    /// <summary>Deletes the object of a snapshot that was asked for, and waits for something at a place that is no
-    /// longer wanted.</summary>
+    /// <summary>Deletes a pending KvSnapshot whose destination no longer matches the spec.</summary>
     public sealed record DropSnapshot(string Name, string Uid, string Version, string Why) : ClusterAction(Why);
 
-    /// <summary>Takes a request for a recovery off the object, if it still says the same.</summary>
+    /// <summary>Removes the recovery annotation, unless its value has changed.</summary>
     public sealed record DropRequest(string Request, string Why) : ClusterAction(Why);
 
-    /// <summary>Puts a volume aside in the recovery of this number: kept, and nobody's.</summary>
+    /// <summary>Fences a volume during the given recovery: it is retained but no longer belongs to a member.</summary>
     public sealed record FenceVolume(string Member, string Uid, int Recovery, string Why) : ClusterAction(Why);
 
     public sealed record CreateVolume(string Member, string Why) : ClusterAction(Why);
 
-    /// <summary>Writes on a volume whose data it holds.</summary>
+    /// <summary>Annotates a volume with the ID of the cluster whose data it holds.</summary>
     public sealed record MarkVolume(string Member, string Uid, ulong ClusterId, string Why) : ClusterAction(Why);
 
     public sealed record GrowVolume(string Member, string Uid, long Bytes, string Why) : ClusterAction(Why);
@@ -228,23 +228,24 @@ public abstract record ClusterAction(string Why)
     public sealed record CreatePod(string Member, PodStart Start, string InitialCluster, string Why)
         : ClusterAction(Why);
 
-    /// <summary>Lets the Service of clients choose the pod.</summary>
+    /// <summary>Labels the pod so that the client Service selects it.</summary>
     public sealed record OpenToClients(string Member, string Uid, string Why) : ClusterAction(Why);
 
-    /// <summary>Deletes a pod that is not to come back, or that does not serve.</summary>
+    /// <summary>Deletes a pod that is no longer needed or is not serving.</summary>
     public sealed record DeletePod(string Member, string Uid, string Version, string Why) : ClusterAction(Why);
 
-    /// <summary>Deletes a pod so that a new one takes its place; before, the API is asked whether it would take the
-    /// new one.</summary>
+    /// <summary>Deletes a pod so that it is recreated. A dry run first checks that the API server would accept the new
+    /// pod.</summary>
     public sealed record RestartPod(string Member, string Uid, string Version, string Why) : ClusterAction(Why)
     {
-        /// <summary>The template that the new pod is to try; empty if it does not.</summary>
+        /// <summary>The template hash being rolled out; empty if the restart is not part of a rolling update.
+        /// </summary>
         public string RollsTo { get; init; } = "";
 
-        /// <summary>Whether a member that does not serve is to be mended.</summary>
+        /// <summary>Whether the restart is meant to repair an unhealthy member.</summary>
         public bool IsRepair { get; init; }
 
-        /// <summary>The members as they are before it.</summary>
+        /// <summary>The membership before the restart.</summary>
         public string MembersNow { get; init; } = "";
 
         public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now)
@@ -257,18 +258,19 @@ public abstract record ClusterAction(string Why)
                 : changed with { MembersBeforeRoll = RollRules.Remembered(RollsTo, MembersNow) };
         }
 
-        /// <summary>Restarts that did not help cost a member its data in the end, so none counts that the API did not
-        /// let happen.</summary>
+        /// <summary>Counts the restart only after it has happened, because too many restarts get a member replaced and
+        /// its data deleted.</summary>
         public override ClusterRecord Conclude(ClusterRecord record, DateTimeOffset now) => IsRepair
             ? record.Change(Member, member => member with { Restarts = member.Restarts + 1, RestartedAt = now })
             : record;
     }
 
-    // What is asked of the cluster itself.
+    // Actions that call the cluster's etcd API.
 
     public sealed record AddLearner(string Member, string Why) : ClusterAction(Why)
     {
-        /// <summary>Its time to catch up begins now, however long it had to wait.</summary>
+        /// <summary>The learner's catch-up deadline starts now, regardless of how long it waited to be added.
+        /// </summary>
         public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange().Change(Member, member => member with { Since = now });
     }
@@ -285,8 +287,8 @@ public abstract record ClusterAction(string Why)
 
     public sealed record MoveLeader(string From, string To, ulong ToId, string Why) : ClusterAction(Why);
 
-    /// <summary>Gives up all history before the present revision. An attempt that failed has made no room, and so does
-    /// not count as one.</summary>
+    /// <summary>Compacts the history up to the current revision. Only a successful compaction is recorded, because a
+    /// failed one frees no space.</summary>
     public sealed record Compact(string Why) : ClusterAction(Why)
     {
         public override ClusterRecord Conclude(ClusterRecord record, DateTimeOffset now) =>

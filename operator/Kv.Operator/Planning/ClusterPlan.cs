@@ -2,17 +2,18 @@ using Kv.Operator.Planning.Rules;
 
 namespace Kv.Operator.Planning;
 
-/// <summary>A rule looks at the whole and says what to do, or null for: nothing that concerns me.</summary>
+/// <summary>Returns the next action, or null if the rule does not apply.</summary>
 public delegate ClusterAction? Rule(Scene scene);
 
-/// <summary>From what is wanted and what is found to the one next thing to do. Looks only at the two, never at what
-/// was done before, so that a step that was lost, repeated or overtaken is planned again. The order of the rules is
-/// the safety argument: what gives votes back stands above what waits for a quorum; what a change of members needs to
-/// be finished stands above what begins another; and all that takes a healthy member out of service stands below all
-/// that waits for the others.</summary>
+/// <summary>Computes the next action from the desired and observed state alone, so a lost, repeated or outdated step is
+/// simply planned again.
+///
+/// Safety depends on the order of the rules. Restoring voters comes before waiting for quorum. Finishing a membership
+/// change comes before starting another. Stopping a healthy member comes after every rule that waits for the other
+/// members.</summary>
 public static class ClusterPlan
 {
-    /// <summary>The rules in order; the first that says something wins.</summary>
+    /// <summary>The rules in priority order. The first that returns an action wins.</summary>
     public static IReadOnlyList<(string Name, Rule Rule)> Order { get; } =
     [
         ("delete", EndRules.Delete),
@@ -62,7 +63,7 @@ public static class ClusterPlan
 
     public static ClusterAction Next(WantedCluster wanted, FoundCluster found) => Explain(wanted, found).Action;
 
-    /// <summary>The next action with the name of the rule that asked for it.</summary>
+    /// <summary>Returns the next action and the name of the rule that chose it.</summary>
     public static (string Rule, ClusterAction Action) Explain(WantedCluster wanted, FoundCluster found)
     {
         var scene = new Scene(wanted, found);

@@ -1,42 +1,41 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>What the operator has written down about a cluster (its status): the few decisions that cannot be derived
-/// from the world again. Every one is written before what it decides is done.</summary>
+/// <summary>The decisions that the operator saves in a cluster's status because it cannot derive them from observation.
+/// Each is saved before it is carried out.</summary>
 public sealed record ClusterRecord
 {
-    /// <summary>Id of the cluster once it has formed; 0 before. It, and not the absence of pods, decides whether a
-    /// cluster may be formed; only a recovery from a snapshot clears it.</summary>
+    /// <summary>The cluster ID; 0 until the cluster has formed. Bootstrapping is allowed only while it is 0, even if
+    /// all pods are missing. Only a recovery from a snapshot resets it.</summary>
     public ulong ClusterId { get; init; }
 
-    /// <summary>Serial of the next member to be named.</summary>
+    /// <summary>The number for the next member's name.</summary>
     public int NextSerial { get; init; }
 
     public IReadOnlyList<MemberRecord> Members { get; init; } = [];
 
-    /// <summary>When history was last given up because a store was full.</summary>
+    /// <summary>When the operator last compacted because a database was full.</summary>
     public DateTimeOffset? CompactedAt { get; init; }
 
-    /// <summary>Since when fewer voters than a quorum are known to serve.</summary>
+    /// <summary>Since when fewer than a quorum of voters are known to be healthy.</summary>
     public DateTimeOffset? QuorumLostSince { get; init; }
 
-    /// <summary>The recovery under way; null if there is none.</summary>
+    /// <summary>The recovery in progress, if any.</summary>
     public RecoveryRecord? Recovery { get; init; }
 
     public PastRecovery? LastRecovery { get; init; }
-    /// <summary>When the cluster that was adopted had no members left that are not ours.</summary>
+    /// <summary>When the last original member of the adopted etcd cluster was found to have left.</summary>
     public DateTimeOffset? AdoptedAt { get; init; }
 
-    /// <summary>The members when one was last restarted for the sake of a template, behind that template; empty if
-    /// none was, or if we have changed the members ourselves since.</summary>
+    /// <summary>The template hash and the member IDs at the last restart of a rolling update. Empty if there was none,
+    /// or if the operator has changed the membership since.</summary>
     public string MembersBeforeRoll { get; init; } = "";
 
-    /// <summary>The snapshot before the upgrade under way; null if there is no upgrade, or nothing was done for it
-    /// yet.</summary>
+    /// <summary>The snapshot for the current upgrade; null if there is no upgrade, or if it has not started.</summary>
     public UpgradeSnapshot? UpgradeSnapshot { get; init; }
 
     public MemberRecord? Find(string name) => Members.FirstOrDefault(member => member.Name == name);
 
-    /// <summary>The same, with this member changed or, if it is new, at the end.</summary>
+    /// <summary>Returns a copy with this member replaced, or appended if it is new.</summary>
     public ClusterRecord With(MemberRecord changed) => this with
     {
         Members = Find(changed.Name) is null
@@ -44,7 +43,8 @@ public sealed record ClusterRecord
             : [.. Members.Select(member => member.Name == changed.Name ? changed : member)],
     };
 
-    /// <summary>The same, before we change the members ourselves.</summary>
+    /// <summary>Clears the rolling update's saved membership. Call it before the operator itself changes the
+    /// membership.</summary>
     public ClusterRecord ExpectingChange() => this with { MembersBeforeRoll = "" };
 
     public ClusterRecord Change(string name, Func<MemberRecord, MemberRecord> change) =>

@@ -1,7 +1,7 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>All that was found out about a cluster in one look. Nothing here is remembered from earlier looks except
-/// <see cref="Record"/>, which is read back from the API, and counters whose loss costs only time.</summary>
+/// <summary>The state of a cluster as observed in one reconcile. Nothing carries over from earlier reconciles except
+/// <see cref="Record"/>, which is read from the status, and some counters that are safe to lose.</summary>
 public sealed record FoundCluster
 {
     public required DateTimeOffset Now { get; init; }
@@ -14,71 +14,71 @@ public sealed record FoundCluster
 
     public IReadOnlyList<VolumeFound> Volumes { get; init; } = [];
 
-    /// <summary>The members as a quorum of them agrees; null when nobody could say.</summary>
+    /// <summary>The member list from a linearizable read; null if no member could serve one.</summary>
     public IReadOnlyList<MemberEntry>? Members { get; init; }
 
-    /// <summary>What each member said of itself; one that did not answer is not here.</summary>
+    /// <summary>The status of each member that responded.</summary>
     public IReadOnlyList<MemberAnswer> Answers { get; init; } = [];
 
     public IReadOnlyList<AlarmFound> Alarms { get; init; } = [];
 
-    /// <summary>Whether the storage class lets volumes grow.</summary>
+    /// <summary>Whether the storage class allows volume expansion.</summary>
     public bool CanVolumesGrow { get; init; }
 
-    /// <summary>Why volumes could not be given the size that is wanted when it was last tried, not long ago; null if
-    /// nobody refused it.</summary>
+    /// <summary>The error if a recent request to expand a volume was rejected; otherwise null.</summary>
     public string? ResizeRefusal { get; init; }
 
-    /// <summary>What stands against reading the snapshot that the cluster is to begin with, or with which it is to be
-    /// recovered; null if nothing does, or if there is none.</summary>
+    /// <summary>Why the bootstrap or recovery snapshot cannot be read; null if it can be, or if none is needed.
+    /// </summary>
     public string? SnapshotProblem { get; init; }
-    /// <summary>How the etcd cluster was found that is adopted; null if none is, or none any more.</summary>
+    /// <summary>The state of the etcd cluster being adopted; null if no adoption is in progress.</summary>
     public SourceFound? Source { get; init; }
 
-    /// <summary>The snapshot that the record says was asked for before an upgrade; null if it is not there.</summary>
+    /// <summary>The pre-upgrade KvSnapshot named in the record; null if it does not exist.</summary>
     public UpgradeSnapshotFound? UpgradeSnapshot { get; init; }
 
-    /// <summary>Whether a snapshot is being taken of the cluster; false too where it does not matter.</summary>
+    /// <summary>Whether a snapshot is in progress. Checked only when a defragmentation is due; otherwise false.
+    /// </summary>
     public bool IsSnapshotTaken { get; init; }
 
-    /// <summary>Attempts in a row to move leadership that failed.</summary>
+    /// <summary>The number of consecutive failed leadership transfers.</summary>
     public int LeaderMoveFailures { get; init; }
 
-    /// <summary>When history could not be given up, and why; null if the last attempt succeeded.</summary>
+    /// <summary>When and why the last compaction failed; null if it succeeded.</summary>
     public (DateTimeOffset At, string Why)? CompactionFailure { get; init; }
 }
 
-/// <summary>One line of the cluster's member list. <see cref="Member"/> is the name this operator knows it by, found
-/// by the host of its peer URL and never by its position or its own idea of its name; a member that is not ours is
-/// called <c>~</c> and its id.</summary>
+/// <summary>An entry of the cluster's member list. <see cref="Member"/> is derived from the host of the peer URL, never
+/// from the list position or the self-reported name. A member that the operator does not manage is named <c>~</c> plus
+/// its ID.</summary>
 public sealed record MemberEntry(ulong Id, string Member, string PeerUrl)
 {
     public bool IsLearner { get; init; }
 
-    /// <summary>Whether it has told its name to the cluster, which it does on its first start.</summary>
+    /// <summary>Whether the member has published its name, which it does on its first start.</summary>
     public bool HasStarted { get; init; }
 
-    /// <summary>The name that it told.</summary>
+    /// <summary>The name that the member published.</summary>
     public string TheirName { get; init; } = "";
 
-    /// <summary>Where peers find it besides <see cref="PeerUrl"/>.</summary>
+    /// <summary>Peer URLs other than <see cref="PeerUrl"/>.</summary>
     public IReadOnlyList<string> OtherPeerUrls { get; init; } = [];
 
     public bool IsOurs => !Member.StartsWith('~');
 }
 
-/// <summary>What the endpoints of an etcd cluster said that is to be adopted.</summary>
-/// <param name="ClusterId">Its id; 0 if nobody answered.</param>
+/// <summary>The observed state of an etcd cluster being adopted.</summary>
+/// <param name="ClusterId">Its ID; 0 if no endpoint responded.</param>
 public sealed record SourceFound(ulong ClusterId)
 {
-    /// <summary>What is wrong with it; null if nothing is.</summary>
+    /// <summary>The problem that blocks the adoption, if any.</summary>
     public Obstacle? Obstacle { get; init; }
 
-    /// <summary>The same as a sentence.</summary>
+    /// <summary>Describes the obstacle for users.</summary>
     public string Trouble { get; init; } = "";
 }
 
-/// <summary>What one member told about itself.</summary>
+/// <summary>The status that one member reported.</summary>
 public sealed record MemberAnswer(string Member, ulong Id, ulong ClusterId)
 {
     /// <summary>The leader as this member sees it; 0 for none.</summary>
@@ -92,13 +92,14 @@ public sealed record MemberAnswer(string Member, ulong Id, ulong ClusterId)
 
     public ulong Term { get; init; }
 
-    /// <summary>Whether a linearizable read through it was answered: only then does it take part.</summary>
+    /// <summary>Whether a linearizable read through the member succeeded, which proves that it takes part in the
+    /// cluster.</summary>
     public bool ServesReads { get; init; }
 
-    /// <summary>Looks in a row in which it was close behind the leader.</summary>
+    /// <summary>The number of consecutive observations in which the member was caught up with the leader.</summary>
     public int CaughtUpLooks { get; init; }
 
-    /// <summary>The members in this member's own view, in a form that is equal for equal views.</summary>
+    /// <summary>This member's view of the membership, in a canonical form for comparison.</summary>
     public string MembersSeen { get; init; } = "";
 
     public long StoreBytes { get; init; }
@@ -107,10 +108,10 @@ public sealed record MemberAnswer(string Member, ulong Id, ulong ClusterId)
 
     public string Version { get; init; } = "";
 
-    /// <summary>The version that it says the whole cluster is of; empty if it does not say so.</summary>
+    /// <summary>The cluster version; empty if not reported.</summary>
     public string ClusterVersion { get; init; } = "";
 
-    /// <summary>The version that its data is of; empty if it does not say so, as 3.5 does not.</summary>
+    /// <summary>The storage version; empty if not reported, as with etcd 3.5.</summary>
     public string DataVersion { get; init; } = "";
 }
 

@@ -1,46 +1,46 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>Where a member is on its way through the cluster.</summary>
+/// <summary>The lifecycle phase of a member.</summary>
 public enum MemberPhase
 {
-    /// <summary>Named, and on its way in: not yet known to be a voter.</summary>
+    /// <summary>Being added; not yet known to be a voter.</summary>
     Joining,
 
-    /// <summary>A voter, as wanted.</summary>
+    /// <summary>Has joined as a voter and is meant to stay.</summary>
     Ready,
 
-    /// <summary>Healthy or not, one too many.</summary>
+    /// <summary>Being removed by a scale-down, whether healthy or not.</summary>
     Leaving,
 
-    /// <summary>Beyond repair: it goes, volume and all, and another will come for it.</summary>
+    /// <summary>Beyond repair. The member and its volume are removed, and a new member replaces it.</summary>
     Replacing,
 }
 
-/// <summary>What is written down about one member.</summary>
+/// <summary>The saved state of one member.</summary>
 public sealed record MemberRecord(string Name, int Serial)
 {
     public MemberPhase Phase { get; init; }
 
-    /// <summary>Since when it is in its phase.</summary>
+    /// <summary>When the member entered its current phase.</summary>
     public DateTimeOffset Since { get; init; }
 
-    /// <summary>Whether the cluster begins, or began, with this member.</summary>
+    /// <summary>Whether this is the first member, which bootstraps the cluster.</summary>
     public bool IsSeed { get; init; }
 
-    /// <summary>Since when it does not serve; null while it does.</summary>
+    /// <summary>When the member stopped serving; null while it serves.</summary>
     public DateTimeOffset? SilentSince { get; init; }
 
-    /// <summary>Restarts by us since it last served.</summary>
+    /// <summary>The number of restarts by the operator since the member last served.</summary>
     public int Restarts { get; init; }
 
     public DateTimeOffset? RestartedAt { get; init; }
 
-    /// <summary>The template for whose sake it was last restarted while it was well. If it does not serve since, that
-    /// template is in doubt, and not the member.</summary>
+    /// <summary>The template hash to which the member was last updated while healthy. If it fails afterwards, the
+    /// template is the suspect rather than the member.</summary>
     public string RolledTo { get; init; } = "";
 
     public DateTimeOffset? DefragmentedAt { get; init; }
 
-    /// <summary>Why it is in its phase, for people.</summary>
+    /// <summary>Explains the current phase to users.</summary>
     public string Reason { get; init; } = "";
 }

@@ -1,6 +1,6 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>One member with all that is known of it side by side, joined by its name.</summary>
+/// <summary>One member's record, pod, volume, member list entry and reported status, joined by name.</summary>
 public sealed class MemberScene(
     Scene scene,
     MemberRecord record,
@@ -17,7 +17,7 @@ public sealed class MemberScene(
 
     public VolumeFound? Volume => volume;
 
-    /// <summary>Its line in the member list; null if it has none, or if nobody could say.</summary>
+    /// <summary>The entry in the member list; null if the member is not listed or the list is unavailable.</summary>
     public MemberEntry? Entry => entry;
 
     public MemberAnswer? Answer => answer;
@@ -28,29 +28,29 @@ public sealed class MemberScene(
 
     public bool IsLeader => entry is not null && entry.Id == scene.LeaderId;
 
-    /// <summary>A voter that takes part: it answers as the member it should be, reads through it see all writes, it
-    /// is close behind the leader, and its data is not in doubt.</summary>
+    /// <summary>Whether the member is a voter that responds with the expected identity, serves linearizable reads, is
+    /// caught up with the leader, and is not suspected of corruption.</summary>
     public bool IsHealthy => entry is not null && scene.IsHealthy(entry);
 
     public bool IsOutdated => pod is { IsTerminating: false } && pod.Template != scene.Wanted.Template;
 
-    /// <summary>Whether its pod is as wanted, and there to stay: one that is told to end may answer to its last moment,
-    /// and says nothing of the next.</summary>
+    /// <summary>Whether the pod has the desired template and is not terminating. A terminating pod may still respond,
+    /// but that proves nothing about its replacement.</summary>
     public bool IsUpdated => pod is { IsTerminating: false } && pod.Template == scene.Wanted.Template;
 
-    /// <summary>Whether it gives nothing to the cluster: neither it nor the kubelet says that it runs.</summary>
+    /// <summary>Whether the member is down: it does not respond and its pod is not ready.</summary>
     public bool IsIdle => answer is null && pod?.ReadySince is null;
 
-    /// <summary>Whether its volume is there and can be mounted.</summary>
+    /// <summary>Whether the member's volume exists and can be mounted.</summary>
     public bool HasVolume => volume is { IsOurs: true, IsTerminating: false, IsLost: false };
 
-    /// <summary>Whether the data that it once had is there. The seed's volume has it before it could be marked.
-    /// </summary>
+    /// <summary>Whether the volume holds this cluster's data. The first member has data before its volume can be marked
+    /// with the cluster ID.</summary>
     public bool HasData => HasVolume &&
         (volume!.MarkedFor == scene.Found.Record.ClusterId || (volume.MarkedFor == 0 && IsFormingSeed));
 
-    /// <summary>Whether it ever had data of this cluster, so that starting it without would make it forget votes and
-    /// entries that it had promised to keep.</summary>
+    /// <summary>Whether the member has ever had data of this cluster. If so, starting it empty would lose votes and
+    /// entries that it has acknowledged.</summary>
     public bool HadData =>
         record.Phase is MemberPhase.Ready or MemberPhase.Leaving || entry is { HasStarted: true } ||
         (record.IsSeed && scene.Found.Record.ClusterId != 0);
@@ -59,10 +59,11 @@ public sealed class MemberScene(
 
     private bool IsFormingSeed => record is { IsSeed: true, Phase: MemberPhase.Joining };
 
-    /// <summary>What Kubernetes says of its pod, to be put behind a sentence.</summary>
+    /// <summary>The pod's problem as reported by Kubernetes, formatted as a message suffix.</summary>
     public string TroubleSuffix => pod is { TroubleText.Length: > 0 } ? $" ({pod.TroubleText})" : "";
 
-    /// <summary>For how long it has had the chance to serve, and did not.</summary>
+    /// <summary>How long the member has not been serving, counted from the creation of its current pod at the earliest.
+    /// </summary>
     public TimeSpan SilentFor(DateTimeOffset now)
     {
         DateTimeOffset since = record.SilentSince ?? now;

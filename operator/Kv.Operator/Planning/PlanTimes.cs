@@ -1,47 +1,48 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>How long the plan is patient.</summary>
+/// <summary>The planner's timeouts, intervals and retry limits.</summary>
 public sealed record PlanTimes
 {
-    /// <summary>Between two looks at something that is under way.</summary>
+    /// <summary>The polling interval while an operation is in progress.</summary>
     public TimeSpan Recheck { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>A member that does not serve for so long is restarted: the kubelet had its chance.</summary>
+    /// <summary>A member that does not serve for this long is restarted. The delay lets the kubelet try first.
+    /// </summary>
     public TimeSpan SilentBeforeRestart { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>Between the first restart of a member and the second; doubles with each.</summary>
+    /// <summary>The delay between a member's first and second restart. It doubles with each further restart.</summary>
     public TimeSpan BetweenRestarts { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>Restarts that did not help, after which a member is replaced.</summary>
+    /// <summary>A member is replaced after this many unsuccessful restarts.</summary>
     public int RestartsMax { get; init; } = 3;
 
-    /// <summary>Container restarts after which a member whose template works elsewhere is thought to have bad data.
-    /// </summary>
+    /// <summary>After this many container restarts, a member's data is presumed bad, provided that its template works
+    /// on another member.</summary>
     public int CrashesMax { get; init; } = 5;
 
-    /// <summary>A learner that has not caught up by then is taken out again: while it is there, nothing else can be
-    /// repaired.</summary>
+    /// <summary>A learner that has not caught up within this time is removed, because it blocks other repairs.
+    /// </summary>
     public TimeSpan LearnerDeadline { get; init; } = TimeSpan.FromMinutes(30);
 
-    /// <summary>A pod made from a new template that does not serve by then stops the roll.</summary>
+    /// <summary>A rolling update stops if an updated pod is not healthy within this time.</summary>
     public TimeSpan RollDeadline { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>How long a restarted member must have been ready before the next is touched.</summary>
+    /// <summary>How long a restarted member must be ready before the next one is restarted.</summary>
     public TimeSpan StableBeforeNext { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>A lost quorum shorter than this is a hiccup.</summary>
+    /// <summary>A loss of quorum shorter than this is treated as transient.</summary>
     public TimeSpan QuorumLostAfter { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Between two attempts to make room in a full store.</summary>
+    /// <summary>The interval between attempts to free space in a full database.</summary>
     public TimeSpan BetweenSpaceRecoveries { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>From an attempt to give up history that failed to the next; all else goes on meanwhile.</summary>
+    /// <summary>The retry delay after a failed compaction. Other actions continue meanwhile.</summary>
     public TimeSpan BetweenCompactions { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>From the end of a snapshot before an upgrade that failed to the next attempt.</summary>
+    /// <summary>The retry delay after a failed pre-upgrade snapshot.</summary>
     public TimeSpan BetweenUpgradeSnapshots { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>Between two defragmentations of one member.</summary>
+    /// <summary>The minimum interval between defragmentations of one member.</summary>
     public TimeSpan BetweenDefragmentations { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>How long a member's node may be down before the member is replaced. Allows for a reboot.</summary>

@@ -9,15 +9,15 @@ public enum PodTrouble
     Crashing,
     OutOfMemory,
 
-    /// <summary>What prepares its volume fails.</summary>
+    /// <summary>An init container is failing.</summary>
     InitFailing,
 }
 
-/// <summary>The pod of a member. <see cref="Version"/> is its resource version: what is deleted is what was judged.
-/// </summary>
+/// <summary>The observed pod of a member. <see cref="Version"/> is its resource version, used as a delete precondition
+/// so that a pod that has changed since is not deleted.</summary>
 public sealed record PodFound(string Member, string Uid, string Version)
 {
-    /// <summary>Whether it belongs to this very cluster, and not to an earlier one of the same name.</summary>
+    /// <summary>Whether the pod belongs to this KvCluster rather than an earlier one with the same name.</summary>
     public bool IsOurs { get; init; } = true;
 
     public required string Template { get; init; }
@@ -26,22 +26,22 @@ public sealed record PodFound(string Member, string Uid, string Version)
 
     public bool IsTerminating { get; init; }
 
-    /// <summary>Whether it ended for good, as an evicted pod does.</summary>
+    /// <summary>Whether the pod is in a terminal phase, for example after eviction.</summary>
     public bool IsFinished { get; init; }
 
-    /// <summary>Since when it is ready; null while it is not.</summary>
+    /// <summary>When the pod became ready; null if it is not ready.</summary>
     public DateTimeOffset? ReadySince { get; init; }
 
-    /// <summary>The members that it was told of for its first start; empty if it was to resume.</summary>
+    /// <summary>The --initial-cluster value of a joining pod; empty if it starts from existing data.</summary>
     public string InitialCluster { get; init; } = "";
 
-    /// <summary>The number of the recovery in which it was made to be a cluster of its own; 0 for others.</summary>
+    /// <summary>The number of the recovery that started this pod with --force-new-cluster; otherwise 0.</summary>
     public int Recovery { get; init; }
 
-    /// <summary>Whether the Service of clients may choose it.</summary>
+    /// <summary>Whether the client Service may select the pod.</summary>
     public bool IsOpenToClients { get; init; }
 
-    /// <summary>The node that it is on; empty before it has one.</summary>
+    /// <summary>The Kubernetes node; empty until the pod is scheduled.</summary>
     public string Node { get; init; } = "";
 
     /// <summary>The zone of its node; empty if that is not known.</summary>
@@ -58,34 +58,34 @@ public sealed record PodFound(string Member, string Uid, string Version)
 
     public PodTrouble Trouble { get; init; }
 
-    /// <summary>What Kubernetes says about the trouble.</summary>
+    /// <summary>The problem as described by Kubernetes.</summary>
     public string TroubleText { get; init; } = "";
 }
 
-/// <summary>The volume (claim) of a member.</summary>
+/// <summary>The observed PersistentVolumeClaim of a member.</summary>
 public sealed record VolumeFound(string Member, string Uid, string Version)
 {
     public bool IsOurs { get; init; } = true;
 
     public bool IsTerminating { get; init; }
 
-    /// <summary>Whether what it was bound to is gone, or can only be reached from a node that is gone.</summary>
+    /// <summary>Whether the bound volume no longer exists, or is reachable only from a deleted node.</summary>
     public bool IsLost { get; init; }
 
-    /// <summary>The cluster whose data it was seen to hold; 0 if it was never seen to.</summary>
+    /// <summary>The ID of the cluster whose data the volume holds; 0 if it has not been marked.</summary>
     public ulong MarkedFor { get; init; }
 
-    /// <summary>Whether it was kept when its member left; it is nobody's now.</summary>
+    /// <summary>Whether the volume was kept after its member left, and now belongs to no member.</summary>
     public bool IsRetained { get; init; }
 
     public long RequestedBytes { get; init; }
 
     public long CapacityBytes { get; init; }
 
-    /// <summary>Whether it has grown but for the file system, which may need to be remounted.</summary>
+    /// <summary>Whether an expansion is waiting for the file system resize, which may need a remount.</summary>
     public bool AwaitsRestart { get; init; }
 
-    /// <summary>What Kubernetes says about it, if it is in trouble.</summary>
+    /// <summary>The volume's problem as described by Kubernetes, if any.</summary>
     public string TroubleText { get; init; } = "";
 
     public DateTimeOffset? ResizePendingSince { get; init; }

@@ -2,7 +2,7 @@ using Kv.Operator.Planning.Rules;
 
 namespace Kv.Operator.Planning;
 
-/// <summary>Keeps in the record since when something has been wrong, so that patience survives the operator.</summary>
+/// <summary>Records in the status when each failure began, so that timeouts survive an operator restart.</summary>
 public static class RecordTimers
 {
     public static ClusterRecord Refresh(WantedCluster wanted, FoundCluster found)
@@ -21,7 +21,7 @@ public static class RecordTimers
     private static MemberRecord Refresh(MemberScene member, DateTimeOffset now)
     {
         if (member.Record.Phase == MemberPhase.Joining)
-            return member.Record; // it has a deadline of its own
+            return member.Record; // joining has its own deadline
 
         return member.IsHealthy
             ? member.Record with { SilentSince = null, Restarts = 0, RestartedAt = null }

@@ -1,30 +1,31 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>How far a recovery is. Each step is written down before the first thing of it is done.</summary>
+/// <summary>The steps of a recovery. Each is saved before it starts.</summary>
 public enum RecoveryStep
 {
-    /// <summary>All pods end; nothing is lost yet, and the request can be withdrawn.</summary>
+    /// <summary>All pods are stopped. No data is lost yet, and the request can still be withdrawn.</summary>
     Fencing,
 
-    /// <summary>The claims of all but the survivor are put aside, and it is made a cluster of its own.</summary>
+    /// <summary>All claims except the survivor's are fenced, and the survivor starts with --force-new-cluster.
+    /// </summary>
     Forcing,
 
-    /// <summary>The survivor starts again without being forced.</summary>
+    /// <summary>The survivor restarts without --force-new-cluster.</summary>
     Restarting,
 
-    /// <summary>All claims are put aside, and with them the cluster that was.</summary>
+    /// <summary>All claims are fenced, which abandons the old cluster.</summary>
     Clearing,
 
-    /// <summary>A new first member begins with the snapshot.</summary>
+    /// <summary>A new first member is restored from the snapshot.</summary>
     Seeding,
 
-    /// <summary>The request is taken off the object.</summary>
+    /// <summary>The recovery annotation is removed.</summary>
     Ending,
 }
 
-/// <summary>A recovery under way: the one decision that could not be found out again.</summary>
-/// <param name="Request">What was asked for, as it was written.</param>
-/// <param name="Number">How many there have been of this cluster, this one included.</param>
+/// <summary>A recovery in progress. It is saved because it cannot be derived from observation.</summary>
+/// <param name="Request">The annotation value, verbatim.</param>
+/// <param name="Number">The recovery's sequence number in this cluster, starting at 1.</param>
 public sealed record RecoveryRecord(string Request, int Number)
 {
     public string Survivor { get; init; } = "";
@@ -35,17 +36,17 @@ public sealed record RecoveryRecord(string Request, int Number)
 
     public DateTimeOffset StartedAt { get; init; }
 
-    /// <summary>Members with lower serials are of the time before.</summary>
+    /// <summary>Members with lower numbers predate the recovery.</summary>
     public int FirstSerial { get; init; }
 }
 
-/// <summary>A recovery that is over.</summary>
+/// <summary>A finished recovery.</summary>
 public sealed record PastRecovery(string Request, int Number)
 {
     public DateTimeOffset StartedAt { get; init; }
 
     public DateTimeOffset EndedAt { get; init; }
 
-    /// <summary>What came of it, for people.</summary>
+    /// <summary>Describes the result for users.</summary>
     public string Outcome { get; init; } = "";
 }

@@ -1,24 +1,24 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>What a person wrote into the annotation that asks for a recovery:
-/// <c>survivor=MEMBER,confirm=UID</c> or <c>snapshot=KVSNAPSHOT,confirm=UID</c>, with the UID of the KvCluster. It
-/// gives up what the others may hold, so nothing of it is guessed, and it must name the very cluster.</summary>
-/// <param name="Text">As it was written.</param>
+/// <summary>The parsed recovery annotation: <c>survivor=MEMBER,confirm=UID</c> or
+/// <c>snapshot=KVSNAPSHOT,confirm=UID</c>. A recovery can lose writes that only other members hold, so parsing is
+/// strict and the UID must match the KvCluster's.</summary>
+/// <param name="Text">The annotation value.</param>
 public sealed record RecoveryRequest(string Text)
 {
     private const string Form =
         "Use survivor=MEMBER,confirm=UID or snapshot=NAME,confirm=UID, where UID is metadata.uid of this KvCluster";
 
-    /// <summary>The member whose data is to go on; empty if a snapshot is.</summary>
+    /// <summary>The member whose data is kept; empty for a recovery from a snapshot.</summary>
     public string Survivor { get; private init; } = "";
 
-    /// <summary>The KvSnapshot to begin again with; empty if a member's data goes on.</summary>
+    /// <summary>The KvSnapshot to restore; empty for a recovery from a surviving member.</summary>
     public string Snapshot { get; private init; } = "";
 
-    /// <summary>What is wrong with it; null if nothing is.</summary>
+    /// <summary>Why the request is invalid; null if it is valid.</summary>
     public string? Problem { get; private init; }
 
-    /// <summary>Null if nothing is asked for.</summary>
+    /// <summary>Returns null if the annotation is missing or empty.</summary>
     public static RecoveryRequest? Read(string? annotation, string clusterUid)
     {
         string text = (annotation ?? "").Trim();

@@ -1,9 +1,9 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>Wanted and found side by side, with what every rule asks for worked out once.</summary>
+/// <summary>The input of the planning rules: the desired and observed state, plus values derived from them.</summary>
 public sealed class Scene
 {
-    /// <summary>Entries behind the leader up to which a member counts as caught up.</summary>
+    /// <summary>A member counts as caught up if it is at most this many entries behind the leader.</summary>
     public const ulong LagMax = 1000;
 
     public Scene(WantedCluster wanted, FoundCluster found)
@@ -24,10 +24,10 @@ public sealed class Scene
 
     public IReadOnlyList<MemberScene> Members { get; }
 
-    /// <summary>All voters of the cluster, those that are not ours included.</summary>
+    /// <summary>Counts all voters, including those that the operator does not manage.</summary>
     public Quorum Quorum { get; }
 
-    /// <summary>The leader as the member of the latest term sees it; 0 for none.</summary>
+    /// <summary>The leader according to the member with the highest term; 0 for none.</summary>
     public ulong LeaderId { get; }
 
     public bool HasFormed => Found.Record.ClusterId != 0;
@@ -36,22 +36,22 @@ public sealed class Scene
 
     public IEnumerable<MemberScene> Ready => Members.Where(member => member.Record.Phase == MemberPhase.Ready);
 
-    /// <summary>Members that are here to stay, or on their way.</summary>
+    /// <summary>The number of ready and joining members.</summary>
     public int StayingCount =>
         Members.Count(member => member.Record.Phase is MemberPhase.Ready or MemberPhase.Joining);
 
     public MemberEntry? Learner => Found.Members?.FirstOrDefault(entry => entry.IsLearner);
 
-    /// <summary>Whether an etcd cluster is being taken over, and has members yet that are not ours, or may.</summary>
+    /// <summary>Whether an etcd cluster is being adopted and may still have original members.</summary>
     public bool IsAdopting => Wanted.Adopts && Found.Record.AdoptedAt is null;
 
-    /// <summary>Members that are not ours, as far as anybody could say.</summary>
+    /// <summary>Members that the operator does not manage; empty if the member list is unavailable.</summary>
     public IEnumerable<MemberEntry> Others => (Found.Members ?? []).Where(entry => !entry.IsOurs);
 
     public TimeSpan Recheck => Wanted.Times.Recheck;
 
-    /// <summary>Whether every voter that answers has the same members in its own view: a change that one of them has
-    /// not applied yet is still under way.</summary>
+    /// <summary>Whether all responding voters report the same membership. If not, a change is still being applied.
+    /// </summary>
     public bool DoViewsAgree =>
         Found.Answers.Where(answer => !answer.IsLearner && answer.LeaderId != 0)
             .Select(answer => answer.MembersSeen).Distinct(StringComparer.Ordinal).Count() <= 1;
@@ -69,9 +69,9 @@ public sealed class Scene
         answer.Id == entry.Id && IsOurs(answer) && LagOf(answer) <= LagMax &&
         !HasAlarm(entry.Id, AlarmKind.Corrupt);
 
-    /// <summary>Whether a member that is not wanted may go for good, though it has its data: of those that remain a
-    /// quorum must serve, and on volumes that stay. One whose volume is deleted serves until its pod ends, and not
-    /// again.</summary>
+    /// <summary>Whether a surplus member may be removed. A quorum of the remaining voters must be healthy and have
+    /// intact volumes. A voter whose volume is being deleted does not count, because it cannot survive a restart.
+    /// </summary>
     public bool CanSpare(MemberScene member)
     {
         int lasting = Members.Count(other =>
@@ -80,20 +80,20 @@ public sealed class Scene
         return Quorum.AllowsRemovalOf(member.IsHealthy) && new Quorum(Quorum.Voters - 1, lasting + foreign).Holds;
     }
 
-    /// <summary>Entries that a member has yet to apply of those that the furthest member has.</summary>
+    /// <summary>How far the member's applied index is behind the highest Raft index of any member.</summary>
     public ulong LagOf(MemberAnswer answer)
     {
         ulong furthest = Found.Answers.Max(other => other.RaftIndex);
         return furthest > answer.AppliedIndex ? furthest - answer.AppliedIndex : 0;
     }
 
-    /// <summary>The members as a newcomer must be told them.</summary>
+    /// <summary>The --initial-cluster value for a joining member.</summary>
     public string InitialCluster() =>
         string.Join(',', (Found.Members ?? []).OrderBy(entry => entry.PeerUrl, StringComparer.Ordinal)
             .SelectMany(entry => entry.OtherPeerUrls.Prepend(entry.PeerUrl)
                 .Select(url => $"{entry.Member.TrimStart('~')}={url}")));
 
-    /// <summary>The members by their ids, in a form that is equal for equal members.</summary>
+    /// <summary>The member IDs, in a canonical form for comparison.</summary>
     public string MembersNow() =>
         string.Join(' ', (Found.Members ?? []).OrderBy(entry => entry.Id)
             .Select(entry => $"{entry.Id:x}{(entry.IsLearner ? "(learner)" : "")}"));

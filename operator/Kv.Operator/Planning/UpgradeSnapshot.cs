@@ -1,46 +1,47 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>How far the snapshot before an upgrade is.</summary>
+/// <summary>The progress of the pre-upgrade snapshot.</summary>
 public enum UpgradeSnapshotStep
 {
-    /// <summary>It is asked for; no member has another version yet.</summary>
+    /// <summary>The snapshot was requested; no member has been upgraded yet.</summary>
     Taking,
 
-    /// <summary>It was found right: members may be taken to the other version.</summary>
+    /// <summary>The snapshot was verified, so the upgrade may proceed.</summary>
     Verified,
 
-    /// <summary>Nobody has said where to keep one.</summary>
+    /// <summary>No destination is configured.</summary>
     Skipped,
 }
 
-/// <summary>The snapshot before an upgrade, as it is written down before it is asked for.</summary>
-/// <param name="From">Image that all members had: of the same upgrade is whatever leaves it.</param>
-/// <param name="Name">The KvSnapshot.</param>
-/// <param name="Attempt">How many have been asked for, this one included.</param>
-/// <param name="At">When it was: the object says the same, so that one of another upgrade is not taken for it.</param>
+/// <summary>The record of a pre-upgrade snapshot, saved before the KvSnapshot is created.</summary>
+/// <param name="From">The image being upgraded from, which identifies the upgrade.</param>
+/// <param name="Name">The KvSnapshot's name.</param>
+/// <param name="Attempt">The attempt number, starting at 1.</param>
+/// <param name="At">The request time. The KvSnapshot carries it too, which distinguishes it from those of other
+/// upgrades.</param>
 public sealed record UpgradeSnapshot(string From, string Name, int Attempt, DateTimeOffset At)
 {
     public UpgradeSnapshotStep Step { get; init; }
 }
 
-/// <summary>How the KvSnapshot was found that was written down.</summary>
-/// <param name="IsOurs">Whether it was made for this upgrade and not for another, or by somebody else.</param>
+/// <summary>The observed state of the pre-upgrade KvSnapshot.</summary>
+/// <param name="IsOurs">Whether the operator created it for this upgrade.</param>
 public sealed record UpgradeSnapshotFound(bool IsOurs)
 {
-    /// <summary>Whether it is done, and what was taken was found right.</summary>
+    /// <summary>Whether the snapshot is complete and verified.</summary>
     public bool IsGood { get; init; }
 
-    /// <summary>The object, as it was looked at.</summary>
+    /// <summary>The UID of the observed object.</summary>
     public string Uid { get; init; } = "";
 
     public string Version { get; init; } = "";
 
-    /// <summary>Whether it has not begun, and is to be kept where nobody wants it any more.</summary>
+    /// <summary>Whether the snapshot has not started and its destination no longer matches the spec.</summary>
     public bool IsMisplaced { get; init; }
 
-    /// <summary>When it was over, well or not; null while it is not.</summary>
+    /// <summary>When the snapshot succeeded or failed; null while it is unfinished.</summary>
     public DateTimeOffset? EndedAt { get; init; }
 
-    /// <summary>What it waits for, or why it failed; empty if nothing is known to be wrong.</summary>
+    /// <summary>Why the snapshot is waiting or has failed; empty if no problem is known.</summary>
     public string Trouble { get; init; } = "";
 }

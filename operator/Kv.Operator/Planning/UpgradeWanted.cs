@@ -1,13 +1,13 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>Members are to be taken to another version than the one that they had settled on.</summary>
-/// <param name="From">Image that all of them have run.</param>
-/// <param name="To">What the image that is asked for is called, in a form that names of objects may have.</param>
+/// <summary>A requested change of the members' version.</summary>
+/// <param name="From">The last image that ran on all members.</param>
+/// <param name="To">The target image's tag or digest, in a form that is valid in object names.</param>
 public sealed record UpgradeWanted(string From, string To)
 {
-    /// <summary>Whether a snapshot is to be taken before.</summary>
+    /// <summary>Whether a snapshot should be taken first.</summary>
     public bool TakesSnapshot { get; init; }
 
-    /// <summary>Whether it is said where that snapshot is kept.</summary>
+    /// <summary>Whether a snapshot destination is configured.</summary>
     public bool HasDestination { get; init; }
 }

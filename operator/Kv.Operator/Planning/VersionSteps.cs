@@ -2,25 +2,25 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Operator.Planning;
 
-/// <summary>The versions of the node that this operator knows, and the steps between them. A newer minor version may
-/// write what an older one does not understand, so members are taken up one minor version at a time, and back by one
-/// only while the data is still of a version that the older one knows.</summary>
+/// <summary>The supported kv-node versions and upgrade paths. A newer minor version may write data that an older one
+/// cannot read. So upgrades go one minor version at a time, and a downgrade by one is allowed only while the older
+/// version supports the storage version.</summary>
 public static partial class VersionSteps
 {
-    /// <summary>What data is of whose member does not say so: members of 3.5 do not.</summary>
+    /// <summary>The storage version assumed if a member reports none, as with etcd 3.5.</summary>
     private static readonly Version UnsaidData = new(3, 5, 0);
 
     /// <summary>Minor versions, the oldest first.</summary>
     public static IReadOnlyList<Version> Known { get; } = [new(3, 6), new(3, 7)];
 
-    /// <summary>Null for what is no version of three numbers.</summary>
+    /// <summary>Returns null unless the text is a major.minor.patch version.</summary>
     public static Version? Parse(string? text) =>
         text is not null && Form().Match(text) is { Success: true } match &&
         Version.TryParse(match.Groups[1].Value, out Version? version)
             ? version
             : null;
 
-    /// <summary>The version that an image names with its tag; null if it names none.</summary>
+    /// <summary>The version in an image's tag; null if the tag is not a version.</summary>
     public static Version? OfImage(string image)
     {
         string name = image.Split('@')[0];
@@ -28,12 +28,11 @@ public static partial class VersionSteps
         return colon > name.LastIndexOf('/') ? Parse(name[(colon + 1)..]) : null;
     }
 
-    /// <summary>Whether two images name the same version, from wherever they are fetched.</summary>
+    /// <summary>Whether two images have the same version tag, regardless of repository.</summary>
     public static bool AreCalledSame(string one, string other) =>
         OfImage(one) is not null && OfImage(other) is not null && NameOf(one) == NameOf(other);
 
-    /// <summary>What an image is called, as names of objects may have it: its tag, or the beginning of its digest.
-    /// </summary>
+    /// <summary>The image's tag, or the start of its digest, in a form that is valid in object names.</summary>
     public static string NameOf(string image)
     {
         const int NameMax = 60;
@@ -53,10 +52,10 @@ public static partial class VersionSteps
         return OfImage(image) is not null ? trimmed.TrimStart('v') : trimmed.Length == 0 ? "image" : trimmed;
     }
 
-    /// <summary>Why members that run one version are not taken to another; null if they may be.</summary>
-    /// <param name="from">Of the oldest of them; null if nobody knows.</param>
-    /// <param name="image">What they are to run.</param>
-    /// <param name="data">What the data is of; null if they do not say so.</param>
+    /// <summary>Why a version change is refused; null if it is allowed.</summary>
+    /// <param name="from">The lowest member version; null if unknown.</param>
+    /// <param name="image">The target image.</param>
+    /// <param name="data">The storage version; null if not reported.</param>
     public static string? Refusal(Version? from, string image, Version? data)
     {
         if (OfImage(image) is not { } to)
@@ -77,7 +76,7 @@ public static partial class VersionSteps
         return isTooOld ? $"Cannot downgrade to {to}: the data already has storage version {kept}." : null;
     }
 
-    /// <summary>Whether a version is of a later minor version than another.</summary>
+    /// <summary>Compares only the major and minor versions.</summary>
     internal static bool IsLater(Version version, Version other) =>
         version.Major > other.Major || (version.Major == other.Major && version.Minor > other.Minor);
 
@@ -87,7 +86,8 @@ public static partial class VersionSteps
     [GeneratedRegex(@"^v?([0-9]{1,5}\.[0-9]{1,5}\.[0-9]{1,5})([-+][0-9A-Za-z.+_-]*)?$", RegexOptions.CultureInvariant)]
     private static partial Regex Form();
 
-    /// <summary>Also a dot that is not between two letters or numbers.</summary>
+    /// <summary>Matches the characters to replace for an object name, including dots that are not between letters or
+    /// digits.</summary>
     [GeneratedRegex(@"[^a-z0-9.]|(?<![a-z0-9])\.|\.(?![a-z0-9])", RegexOptions.CultureInvariant)]
     private static partial Regex NotInNames();
 }

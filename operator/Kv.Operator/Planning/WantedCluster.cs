@@ -1,26 +1,26 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>What becomes of the volume of a member that is no longer wanted.</summary>
+/// <summary>Whether to keep the volume of a member that is no longer needed.</summary>
 public enum VolumeFate
 {
     Delete,
     Retain,
 }
 
-/// <summary>What a user asked for, with every default filled in and nothing left to interpret.</summary>
+/// <summary>The desired state of a cluster: its spec, parsed and with defaults applied.</summary>
 public sealed record WantedCluster
 {
     public required string Name { get; init; }
 
     public int Replicas { get; init; } = 3;
 
-    /// <summary>Hash of what every pod of the cluster shall look like, less what differs between members. A pod that
-    /// was made from another template is outdated.</summary>
+    /// <summary>The hash of the desired pod, excluding per-member values. A pod with a different hash is outdated.
+    /// </summary>
     public required string Template { get; init; }
 
     public long VolumeBytes { get; init; }
 
-    /// <summary>Size of a store at which its member refuses writes.</summary>
+    /// <summary>The database size at which a member rejects writes.</summary>
     public long QuotaBytes { get; init; }
 
     public string? StorageClass { get; init; }
@@ -43,38 +43,36 @@ public sealed record WantedCluster
 
     public VolumeFate WhenDeleted { get; init; } = VolumeFate.Retain;
 
-    /// <summary>Bytes of a store that a defragmentation would free, from which on it is done; 0 turns it
-    /// off.</summary>
+    /// <summary>A member is defragmented once that would free this many bytes; 0 disables it.</summary>
     public long DefragmentFromBytes { get; init; }
 
-    /// <summary>What a person asks for to bring back a cluster that has lost its quorum; null for nothing.</summary>
+    /// <summary>The user's request to recover from a loss of quorum, if any.</summary>
     public RecoveryRequest? Recovery { get; init; }
-    /// <summary>The version that the image of the members names; null if it names none, or if that is not to matter.
+    /// <summary>The version in the image's tag; null if the tag is not a version or version checks are disabled.
     /// </summary>
     public Version? Version { get; init; }
 
-    /// <summary>Why the version that is asked for is not given to anybody; null if it is.</summary>
+    /// <summary>Why the requested version is refused; null if it is allowed.</summary>
     public string? VersionRefusal { get; init; }
 
-    /// <summary>The step to another version; null if none is asked for, or none that may be taken.</summary>
+    /// <summary>The requested version change; null if there is none or it is refused.</summary>
     public UpgradeWanted? Upgrade { get; init; }
 
-    /// <summary>Whether the cluster is to begin as an etcd cluster that runs already.</summary>
+    /// <summary>Whether the cluster starts by adopting a running etcd cluster.</summary>
     public bool Adopts { get; init; }
 
-    /// <summary>Whether that cluster's own members are to leave when ours are in.</summary>
+    /// <summary>Whether to remove the original etcd members once the new members have joined.</summary>
     public bool IsAdoptionFinal { get; init; }
 
-    /// <summary>What is wrong with the specification, if the schema could not say it; null when it can be
-    /// met.</summary>
+    /// <summary>A spec error that the schema did not catch; null if the spec is valid.</summary>
     public string? Problem { get; init; }
 
     public PlanTimes Times { get; init; } = new();
 
-    /// <summary>Names are made from a counter that never goes back, so two incarnations never look alike.</summary>
+    /// <summary>Member numbers only increase, so a replacement never reuses a name.</summary>
     public string MemberName(int serial) => $"{Name}-{serial}";
 
-    /// <summary>The serial in a member's name; -1 if the name is not of this cluster.</summary>
+    /// <summary>The number in a member's name; -1 if the name does not belong to this cluster.</summary>
     public int SerialOf(string member) =>
         member.StartsWith(Name + "-", StringComparison.Ordinal) &&
         int.TryParse(member.AsSpan(Name.Length + 1), out int serial) && MemberName(serial) == member

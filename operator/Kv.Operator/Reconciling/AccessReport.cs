@@ -2,8 +2,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Tells a cluster that refuses the operator from one that is down. The readiness probe needs a quorum but no
-/// credentials, so the pods show whether clients are served.</summary>
+/// <summary>Distinguishes a cluster that denies the operator access from one that is down. The readiness probe needs a
+/// quorum but no credentials, so the pods show whether clients are served.</summary>
 internal static class AccessReport
 {
     /// <summary>Whether the cluster serves clients while the operator can learn nothing from its members.</summary>

@@ -14,7 +14,8 @@ public sealed class AdoptionProgress
     /// <summary>The error of the last action, if a member refused it.</summary>
     public string? Refusal { get; set; }
 
-    /// <summary>What the adoption is waiting for, once that has taken a minute; otherwise null.</summary>
+    /// <summary>Returns the reason for the delay if the adoption has not advanced for a minute; otherwise null.
+    /// </summary>
     public string? Observe(Scene scene, Step step)
     {
         if (!scene.IsAdopting || step.Action is ClusterAction.Nothing or ClusterAction.Blocked)

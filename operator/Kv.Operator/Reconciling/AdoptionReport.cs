@@ -3,7 +3,7 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>How far an etcd cluster is taken over, and who is in it that is not ours.</summary>
+/// <summary>Builds the adoption status: its progress and the remaining original members.</summary>
 internal static class AdoptionReport
 {
     private const string Adopted = "Adopted";

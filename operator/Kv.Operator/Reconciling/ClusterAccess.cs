@@ -37,7 +37,7 @@ public sealed class ClusterAccess
             Login = new MemberLogin(user, password);
     }
 
-    /// <summary>Returns the message for the status. The next look reads the Secret again.</summary>
+    /// <summary>Returns the message for the status. The next reconcile rereads the Secret.</summary>
     public string OnDenied(ClusterLayout layout, MemberTrust? trust, string error)
     {
         _readAt = default;

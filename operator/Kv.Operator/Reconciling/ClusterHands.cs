@@ -9,13 +9,14 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Does what was decided. Each may have been done before, by an operator that died before it could see so:
-/// "already there" and "already gone" are success. Objects are only touched as the very ones that were looked at.
-/// </summary>
+/// <summary>Carries out the plan's actions. An action may be repeated after an operator crash, so "already exists" and
+/// "not found" count as success. Preconditions ensure that only the observed objects are modified.</summary>
 public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
 {
-    /// <exception cref="KubernetesException">The API refused; the next look decides anew.</exception>
-    /// <exception cref="MemberCallException">The cluster refused; the next look decides anew.</exception>
+    /// <exception cref="KubernetesException">The API server rejected the action; the next reconcile plans again.
+    /// </exception>
+    /// <exception cref="MemberCallException">The cluster rejected the action; the next reconcile plans again.
+    /// </exception>
     public Task DoAsync(
         ClusterLayout layout,
         Observation seen,
@@ -70,7 +71,7 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
             ClusterAction.Defragment shorten => calls.DefragmentAsync(EndpointOf(seen, shorten.Member), stop),
             ClusterAction.Disarm disarm =>
                 calls.DisarmAsync(Spokesman(), new AlarmFound(disarm.MemberId, disarm.Kind), stop),
-            _ => Task.CompletedTask, // written down is all that it asked for
+            _ => Task.CompletedTask, // the action only updates the record
         };
     }
 
@@ -120,8 +121,9 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
         return CreateAsync(pod, stop);
     }
 
-    /// <summary>Whoever takes the pod away first and then learns that a new one is refused has lost a member for
-    /// nothing. A quota that has no room for one pod more is no refusal: there will be none more.</summary>
+    /// <summary>Dry-runs the new pod before deleting the old one, so that a rejected pod does not leave the member
+    /// down. A quota error is ignored unless the new pod is larger, because deleting the old pod frees its share.
+    /// </summary>
     private async Task RestartAsync(
         ClusterLayout layout, Observation seen, ClusterAction.RestartPod restart, CancellationToken stop)
     {
@@ -214,8 +216,8 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
             },
             stop);
 
-    /// <summary>A volume no smaller than those of the others: it is to hold the same, and they do not shrink with the
-    /// specification.</summary>
+    /// <summary>Builds a claim at least as large as the other members' claims. It must hold the same data, and theirs
+    /// do not shrink if the spec's size is lowered.</summary>
     private static V1PersistentVolumeClaim NewVolume(ClusterLayout layout, Observation seen, string member)
     {
         V1PersistentVolumeClaim claim = MemberVolume.Build(layout, member);
@@ -253,7 +255,7 @@ public sealed class ClusterHands(IKubernetesClient client, IMemberCalls calls)
             },
             stop);
 
-    /// <summary>Creates; what is there already is looked at in the next pass.</summary>
+    /// <summary>Creates the object. If it already exists, the next reconcile examines it.</summary>
     private async Task CreateAsync<TEntity>(TEntity entity, CancellationToken stop)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>
     {

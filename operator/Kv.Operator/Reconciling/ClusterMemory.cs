@@ -3,14 +3,14 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>What the operator remembers of a cluster from look to look without writing it down. Losing it costs time
-/// and nothing else.</summary>
+/// <summary>Per-cluster state kept in memory between reconciles. Losing it only causes delays.</summary>
 public sealed class ClusterMemory
 {
-    /// <summary>Looks closer together than this are one look: a learner that was close twice has kept up.</summary>
+    /// <summary>Observations closer together than this count as one, so that two of them show that a learner is keeping
+    /// up.</summary>
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>What was refused may be allowed later; until it is tried again all else has its turn.</summary>
+    /// <summary>The retry delay after a rejected volume expansion. Other actions run in the meantime.</summary>
     private static readonly TimeSpan BetweenResizes = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
@@ -19,7 +19,7 @@ public sealed class ClusterMemory
     private string _awaited = "";
     private TimeSpan _pause;
 
-    /// <summary>The cluster object that this is about.</summary>
+    /// <summary>The UID of the KvCluster.</summary>
     public string Uid { get; init; } = "";
 
     public int LeaderMoveFailures { get; set; }
@@ -30,24 +30,24 @@ public sealed class ClusterMemory
 
     public AdoptionProgress Adoption { get; } = new();
 
-    /// <summary>When history could not be given up, and why.</summary>
+    /// <summary>When and why the last compaction failed.</summary>
     public (DateTimeOffset At, string Why)? CompactionFailure { get; set; }
 
     /// <summary>Hashes of shared objects as they were last applied, by kind and name.</summary>
     public ConcurrentDictionary<string, string> Applied { get; } = new();
 
-    /// <summary>What the API refused when it was last tried.</summary>
+    /// <summary>The last action that the API server rejected.</summary>
     public ClusterAction? Refused { get; set; }
 
-    /// <summary>To which size the API last refused to bring volumes, why and when.</summary>
+    /// <summary>The size, error and time of the last rejected volume expansion.</summary>
     public (long Bytes, string Why, long At)? RefusedResize { get; set; }
 
-    /// <summary>The last event, so that the same is not told again each second.</summary>
+    /// <summary>The last published event, used to suppress repeats.</summary>
     public (string Reason, string Text) LastEvent { get; set; }
 
-    /// <summary>How long to wait until the next look at what is waited for: most of it comes at once or takes long, so
-    /// the first looks are close together.</summary>
-    /// <param name="most">What the plan asks for.</param>
+    /// <summary>The next polling delay. It starts short and grows, because most waits either end at once or take long.
+    /// </summary>
+    /// <param name="most">The upper limit, from the plan.</param>
     public TimeSpan PauseBeforeNext(string awaited, TimeSpan most)
     {
         _pause = _awaited == awaited ? _pause * 1.5 : FirstPause;
@@ -57,13 +57,13 @@ public sealed class ClusterMemory
         return _pause;
     }
 
-    /// <summary>Why volumes may not have this size, if that was said not long ago.</summary>
+    /// <summary>The error if an expansion to this size was recently rejected.</summary>
     public string? ResizeRefusal(long bytes, TimeProvider clock) =>
         RefusedResize is { } refused && refused.Bytes == bytes && clock.GetElapsedTime(refused.At) < BetweenResizes
             ? refused.Why
             : null;
 
-    /// <summary>Counts the looks in a row in which a member was caught up.</summary>
+    /// <summary>Counts the consecutive observations in which a member was caught up.</summary>
     public int CountCaughtUp(ulong id, bool isCaughtUp, TimeProvider clock)
     {
         long now = clock.GetTimestamp();

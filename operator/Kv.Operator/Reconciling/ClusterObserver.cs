@@ -9,7 +9,7 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Looks at everything that the plan wants to know of a cluster, and changes nothing.</summary>
+/// <summary>Collects the observed state of a cluster for the planner. Changes nothing.</summary>
 public sealed class ClusterObserver(
     IClusterObjects objects,
     IKubernetesClient client,
@@ -30,7 +30,7 @@ public sealed class ClusterObserver(
             [.. await objects.VolumesOfAsync(layout.Namespace, layout.Name, stop)];
         await AddForeignAsync(layout, record, pods, volumes, stop);
 
-        // Of a cluster that goes nothing is asked: it must go though nobody answers.
+        // Members of a cluster being deleted are not queried: deletion must not depend on them.
         IReadOnlyList<MemberEndpoint> endpoints =
             wanted.IsDeleting ? [] : await EndpointsAsync(layout, pods, certificates.Trust, memory.Access, stop);
         (MemberReport[] reports, string? denial) = await AskAsync(endpoints, record.ClusterId, stop);
@@ -84,9 +84,9 @@ public sealed class ClusterObserver(
         };
     }
 
-    /// <summary>What members of this cluster told. The address of a pod that is gone may be another's by now, and be
-    /// that of a member of another cluster: its list of members would make strangers of ours.</summary>
-    /// <param name="clusterId">0 while it is not known.</param>
+    /// <summary>Queries the members and drops responses from other clusters. A deleted pod's IP address may now belong
+    /// to another cluster's member, whose member list would make ours appear removed.</summary>
+    /// <param name="clusterId">0 if not yet known.</param>
     private async Task<(MemberReport[] Reports, string? Denial)> AskAsync(
         IReadOnlyList<MemberEndpoint> endpoints, ulong clusterId, CancellationToken stop)
     {
@@ -115,7 +115,7 @@ public sealed class ClusterObserver(
         }
     }
 
-    /// <summary>Asked only when a store is to be shortened: nothing else has to wait for it.</summary>
+    /// <summary>Checked only when a defragmentation is due, because nothing else waits for snapshots.</summary>
     private async Task<bool> IsSnapshotTakenAsync(
         ClusterLayout layout, WantedCluster wanted, FoundCluster found, CancellationToken stop)
     {
@@ -162,7 +162,7 @@ public sealed class ClusterObserver(
         return (found, stranded);
     }
 
-    /// <summary>What stands where ours should be has none of our labels, and is found by name alone.</summary>
+    /// <summary>Looks up conflicting pods and claims by name, because they lack the operator's labels.</summary>
     private async Task AddForeignAsync(
         ClusterLayout layout,
         ClusterRecord record,
@@ -193,7 +193,7 @@ public sealed class ClusterObserver(
     {
         await access.RefreshAsync(client, layout, clock.GetUtcNow(), stop);
         if (layout.HasClientTls && trust is null)
-            return []; // without certificates there is nothing to say to anybody yet
+            return []; // members cannot be queried without certificates
 
         return
         [
@@ -213,7 +213,7 @@ public sealed class ClusterObserver(
         ];
     }
 
-    /// <summary>The members as one that has a quorum behind it has them.</summary>
+    /// <summary>The member list from the highest-term member that served a linearizable read.</summary>
     private static MemberEntry[]? MembersOf(ClusterLayout layout, IEnumerable<MemberReport> reports) =>
         reports.OrderByDescending(report => report.Answer.Term)
             .Select(report => report.Members)
@@ -235,7 +235,7 @@ public sealed class ClusterObserver(
         MemberReport[] reports,
         CancellationToken stop)
     {
-        // Asking for the alarms is an entry of the log, so it is asked only when somebody says that there are any.
+        // Listing alarms writes a Raft entry, so do it only if a member reports an alarm.
         MemberReport? serving = reports.FirstOrDefault(report => report.Members is not null);
         if (serving is null || !reports.Any(report => report.HasAlarms))
             return [];

@@ -10,9 +10,9 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Brings one cluster a step nearer to what is wanted: look, plan, write down, do. Called with a name and
-/// nothing else, it looks at the whole whatever woke it. It looks at caches first; only when there is something to do
-/// does it look at the API itself, plan again, and act on that.</summary>
+/// <summary>Moves a cluster one step towards its desired state: observe, plan, save the intent, act. Every reconcile
+/// examines the whole cluster, regardless of its trigger. It plans from the caches first; if an action is needed, it
+/// reads from the API server and plans again before acting.</summary>
 public sealed class ClusterReconciler(
     IKubernetesClient client,
     IClusterObjects cached,
@@ -29,19 +29,19 @@ public sealed class ClusterReconciler(
     private readonly AuthorityKeeper _authority = new(client, cached);
     private readonly NodeZones _zones = new(client, clock);
 
-    /// <summary>How patient plans are; tests are less so.</summary>
+    /// <summary>The planner's timeouts. Tests shorten them.</summary>
     public PlanTimes Times { get; init; } = new();
 
-    /// <summary>How often members of a cluster that is as wanted are asked how they are.</summary>
+    /// <summary>How often the members of a fully reconciled cluster are polled.</summary>
     public TimeSpan Heartbeat { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Replaces the finalizer where the operator's permissions allow it. If null, the finalizer is used.
     /// </summary>
     public DeletionWatch? Deletions { get; init; }
 
-    /// <returns>When to look again though nothing is heard; null for never.</returns>
-    /// <exception cref="KubernetesException">The API refused something; to be tried again later.</exception>
-    /// <exception cref="MemberCallException">The cluster refused something; to be tried again later.</exception>
+    /// <returns>The requeue delay; null for no requeue.</returns>
+    /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
+    /// <exception cref="MemberCallException">The cluster rejected a call; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken stop)
     {
         V1KvCluster? cluster = await cached.FindAsync(@namespace, name, stop);
@@ -68,7 +68,7 @@ public sealed class ClusterReconciler(
             ClusterAction.Nothing or ClusterAction.Blocked => Heartbeat,
             ClusterAction.Wait wait => PauseBeforeNext($"{@namespace}/{name}", wait),
             ClusterAction.LetGo => null,
-            _ => TimeSpan.FromMilliseconds(50), // to see what came of it, and plan anew
+            _ => TimeSpan.FromMilliseconds(50), // observe the result and plan again
         };
     }
 
@@ -89,7 +89,7 @@ public sealed class ClusterReconciler(
         Observation seen = await observer.ObserveAsync(
             layout, wanted, memory, certificates ?? ClusterCertificates.None, stop);
 
-        // Members that refuse the operator are not silent: that time must not count towards their replacement.
+        // Members that deny the operator access are not down, so this time must not count towards their replacement.
         bool isLockedOut = AccessReport.IsLockedOut(wanted, seen);
         ClusterRecord record = isLockedOut ? seen.Found.Record : RecordTimers.Refresh(wanted, seen.Found);
         FoundCluster found = seen.Found with { Record = record };
@@ -118,7 +118,7 @@ public sealed class ClusterReconciler(
         }
     }
 
-    /// <summary>Writes down what is intended, and does it.</summary>
+    /// <summary>Saves the intent in the status, then carries out the action.</summary>
     private async Task<ClusterAction> ActAsync(
         ClusterLayout layout,
         Observation seen,
@@ -127,8 +127,8 @@ public sealed class ClusterReconciler(
         Step step,
         CancellationToken stop)
     {
-        // What the API has refused just so is tried again before it is told: else the status would say by turns that
-        // it is being done and that it cannot be.
+        // If the API server rejected this action last time, retry it before reporting it. Otherwise the status would
+        // alternate between in progress and blocked.
         bool isOfObject = step.Action is ClusterAction.CreatePod or ClusterAction.CreateVolume
             or ClusterAction.TakeSnapshot or ClusterAction.RestartPod;
         bool wasRefused = (isOfObject && memory.Refused == step.Action) ||
@@ -163,7 +163,7 @@ public sealed class ClusterReconciler(
         }
         catch (KubernetesException refused) when (IsRefusal(refused) && step.Action is ClusterAction.GrowVolume resize)
         {
-            // Told by the plan, once it has nothing else to do.
+            // The plan reports this error once it has nothing else to do.
             memory.RefusedResize = (resize.Bytes, refused.Status.Message ?? "", clock.GetTimestamp());
             return step.Action;
         }
@@ -177,12 +177,12 @@ public sealed class ClusterReconciler(
         }
     }
 
-    /// <summary>Whether the API does not take an object, and will not take the same another time.</summary>
+    /// <summary>Whether the API server rejected the object itself, so that an immediate retry would fail too.
+    /// </summary>
     private static bool IsRefusal(KubernetesException failure) =>
         failure.IsInvalid || failure.IsForbidden || failure.Code == HttpStatusCode.BadRequest;
 
-    /// <summary>An object that is wrong was made from a specification that is; one that is not allowed may be allowed
-    /// later.</summary>
+    /// <summary>An invalid object implies an invalid spec. A forbidden object may be allowed later.</summary>
     private static ClusterAction.Blocked BlockOf(KubernetesException refused) => new(
         refused.IsForbidden || refused.IsServerFault ? Obstacle.NotAllowed : Obstacle.InvalidSpec,
         $"The API server rejected an object of this cluster: {refused.Status.Message}");
@@ -195,10 +195,10 @@ public sealed class ClusterReconciler(
         _ => new Step(wanted, "foreign objects", obstacle),
     };
 
-    /// <summary>What is in the way of a Service or a certificate keeps a cluster from being formed. One that has been
-    /// is kept alive all the same, and the obstacle is what there is to say when there is nothing to do.</summary>
-    /// <param name="isBlind">Whether members could not be asked for want of certificates: then what there is to wait
-    /// for is the obstacle.</param>
+    /// <summary>Plans the next step. A problem with a Service or certificate blocks a new cluster. An existing cluster
+    /// is still maintained, and the problem is reported when there is nothing else to do.</summary>
+    /// <param name="isBlind">Whether missing certificates prevented querying the members. If so, that problem is
+    /// reported instead of a wait.</param>
     private static Step PlanStep(WantedCluster wanted, FoundCluster found, ClusterAction? obstacle, bool isBlind)
     {
         if (obstacle is not null && found.Record.ClusterId == 0)
@@ -217,9 +217,9 @@ public sealed class ClusterReconciler(
     private static bool IsTouched(WantedCluster wanted) =>
         wanted is { IsDeleting: false, IsPaused: false, Problem: null };
 
-    /// <summary>Services and certificates, before anything that needs them.</summary>
-    /// <returns>What is in the way, if anything of them is to be made at all; and the certificates, or null if there
-    /// are none to ask members with.</returns>
+    /// <summary>Reconciles Services and certificates before anything that needs them.</summary>
+    /// <returns>The problem that blocks them, if any, and the certificates, or null if none are available for querying
+    /// members.</returns>
     private async Task<(ClusterAction? Obstacle, ClusterCertificates? Certificates)> PrepareAsync(
         IClusterObjects objects,
         ClusterLayout layout,
@@ -228,7 +228,7 @@ public sealed class ClusterReconciler(
         CancellationToken stop)
     {
         if (wanted.IsDeleting)
-            return (null, ClusterCertificates.None); // nobody is asked any more
+            return (null, ClusterCertificates.None); // members are not queried during deletion
 
         ClusterCertificates? certificates = null;
         async Task ReadTrustAsync(bool mayChange) =>
@@ -240,7 +240,7 @@ public sealed class ClusterReconciler(
         if (!isTouched)
             return (null, certificates);
 
-        // What there is serves for as long as it cannot be changed.
+        // If the certificates cannot be updated, keep using the existing ones.
         if (ofTrust is not null)
             await ObstacleOfAsync(layout, () => ReadTrustAsync(mayChange: false));
         int voters = layout.Cluster.Status?.Members?.Count(member => member.Role is "Leader" or "Voter") ?? 0;
@@ -249,7 +249,7 @@ public sealed class ClusterReconciler(
         return (ofTrust ?? ofObjects, certificates);
     }
 
-    /// <summary>Does it, and tells what was in the way, if anything.</summary>
+    /// <summary>Runs a preparation step and returns the problem that blocked it, if any.</summary>
     private async Task<ClusterAction?> ObstacleOfAsync(ClusterLayout layout, Func<Task> prepare)
     {
         try
@@ -268,12 +268,12 @@ public sealed class ClusterReconciler(
         catch (KubernetesException refused) when (
             IsRefusal(refused) || (refused.IsServerFault && layout.Cluster.Status?.ClusterId is not null))
         {
-            return BlockOf(refused); // a fault may be that of a webhook, which can last
+            return BlockOf(refused); // a server fault may be a lasting webhook failure
         }
     }
 
-    /// <summary>Writes the status if it says something new: the intent, among the rest, and so before the act. If
-    /// somebody else has written it since it was read, this pass is over.</summary>
+    /// <summary>Writes the status if it changed. It contains the intent, so it must be written before the action. A
+    /// write conflict ends this reconcile.</summary>
     private async Task<ClusterLayout> ReportAsync(
         ClusterLayout layout, Observation seen, ClusterRecord record, Step step, CancellationToken stop)
     {
@@ -318,7 +318,7 @@ public sealed class ClusterReconciler(
             ? memory.PauseBeforeNext(wait.Why, wait.Recheck)
             : wait.Recheck;
 
-    /// <summary>Of this very object: one that was made anew under the name starts with an empty memory.</summary>
+    /// <summary>A KvCluster that is recreated under the same name starts with fresh state.</summary>
     private ClusterMemory MemoryOf(V1KvCluster cluster)
     {
         string key = $"{cluster.Namespace()}/{cluster.Name()}";

@@ -8,8 +8,8 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>The conditions of a cluster. Types and reasons are documented in docs/troubleshooting.md; people alert on
-/// them, and so they do not change.</summary>
+/// <summary>Builds a cluster's conditions. Their types and reasons are documented in docs/troubleshooting.md. Users
+/// alert on them; do not change them.</summary>
 public static class Conditions
 {
     private const string AllAsWanted = "AllAsWanted";
@@ -61,7 +61,7 @@ public static class Conditions
         ["unready pods"] = "Joining",
     };
 
-    /// <summary>The reason, or phase, that stands for a rule of the plan.</summary>
+    /// <summary>Maps a planning rule to its condition reason or phase.</summary>
     public static string ReasonOf(string rule) => Reasons.GetValueOrDefault(rule, AllAsWanted);
 
     public static void Write(ClusterLayout layout, Scene scene, Step step, Exposure exposure, KvClusterStatus status)
@@ -87,7 +87,8 @@ public static class Conditions
         status.Conditions = [.. writer.Written, .. OfSchedules(status)];
     }
 
-    /// <summary>What is written beside this plan stays.</summary>
+    /// <summary>The snapshot schedule's conditions, which another controller writes and which must be preserved.
+    /// </summary>
     private static IEnumerable<V1Condition> OfSchedules(KvClusterStatus status) =>
         (status.Conditions ?? []).Where(condition => condition.Type == SchedulePlan.ConditionType);
 
@@ -96,12 +97,12 @@ public static class Conditions
         Quorum quorum = scene.Quorum;
         if (quorum.Holds || (step.IsLockedOut && scene.HasFormed))
         {
-            // Without numbers: each member that comes and goes would otherwise change a condition that stays true.
+            // The message has no counts, so that membership changes do not rewrite a condition that stays true.
             writer.Set("Available", true, "QuorumServes", "A quorum of voters is healthy.");
             return;
         }
 
-        // One that is begun again from a snapshot has been there before, and is missed.
+        // A cluster being recovered from a snapshot was available before, so report an outage rather than Forming.
         string reason = !scene.HasFormed && scene.Found.Record.Recovery is null
             ? "Forming"
             : step.Action is ClusterAction.Blocked { Obstacle: Obstacle.DataLost } ? "DataLost" : "QuorumLost";

@@ -10,7 +10,7 @@ public static partial class ContainerError
 {
     private const int TextMax = 300;
 
-    /// <summary>The error in words, without a final period; empty if the message has none.</summary>
+    /// <summary>The error as plain text, without a final period; empty if the message has none.</summary>
     public static string Of(string? terminationMessage)
     {
         string[] lines = (terminationMessage ?? "").TrimEnd().Split('\n');

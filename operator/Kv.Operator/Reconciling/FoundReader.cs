@@ -7,7 +7,7 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Pods and claims in the words of the plan.</summary>
+/// <summary>Converts pods and claims to the planner's model.</summary>
 public static class FoundReader
 {
     /// <summary>Errors that say nothing about the state of a member's data.</summary>
@@ -118,8 +118,8 @@ public static class FoundReader
             : (PodTrouble.None, UnreadySidecarOf(pod) is { } sidecar ? $"its sidecar {sidecar.Name} is not ready" : "");
     }
 
-    /// <summary>Whether a container that runs before the node has failed and not yet succeeded, or cannot be made.
-    /// While it tries again it has still failed: else it would be told by turns.</summary>
+    /// <summary>Whether an init container cannot be created, or has failed and not yet succeeded. It still counts as
+    /// failed during a retry, so that the status does not flap.</summary>
     private static bool HasFailed(V1ContainerStatus step) =>
         step.State?.Waiting?.Reason is "CreateContainerConfigError" or "CreateContainerError" or "CrashLoopBackOff" ||
         EndOf(step) is { ExitCode: not 0 };

@@ -2,7 +2,7 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Tells people what was decided. Never waits, and may lose some.</summary>
+/// <summary>Publishes events about the operator's decisions. Never blocks, and may drop events.</summary>
 public interface IClusterEvents
 {
     void Publish(V1KvCluster cluster, bool isWarning, string reason, string message);

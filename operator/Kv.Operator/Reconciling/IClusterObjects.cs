@@ -3,7 +3,7 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Where the objects of clusters are read from: a cache, which may be a moment behind, or the API itself.
+/// <summary>Reads a cluster's Kubernetes objects, either from a cache, which may be stale, or from the API server.
 /// </summary>
 public interface IClusterObjects
 {
@@ -14,13 +14,13 @@ public interface IClusterObjects
     Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
         string @namespace, string cluster, CancellationToken stop);
 
-    /// <summary>Whether there is no Service of this name that has our labels; false if that is not known.</summary>
+    /// <summary>Whether the operator's Service with this name is known to be missing.</summary>
     bool IsServiceGone(string @namespace, string name);
 
-    /// <summary>Whether there is no budget of this name that has our labels; false if that is not known.</summary>
+    /// <summary>Whether the operator's PodDisruptionBudget with this name is known to be missing.</summary>
     bool IsBudgetGone(string @namespace, string name);
 
-    /// <summary>Whether volumes of a storage class may grow; null if there is no such class, or none may be read.
+    /// <summary>Whether a storage class allows volume expansion; null if it does not exist or reading it is forbidden.
     /// </summary>
     Task<bool?> CanGrowAsync(string? storageClass, CancellationToken stop);
 }

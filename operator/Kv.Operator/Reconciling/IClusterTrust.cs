@@ -3,20 +3,20 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Certificates of a cluster.</summary>
+/// <summary>Manages a cluster's certificates.</summary>
 public interface IClusterTrust
 {
-    /// <summary>Makes or renews what is to be made or renewed, and tells of what is there.</summary>
-    /// <exception cref="ObstacleException">A Secret is in the way, or one that was named is not as it should be.
+    /// <summary>Issues or renews certificates as needed, and returns their state.</summary>
+    /// <exception cref="ObstacleException">A conflicting Secret exists, or a Secret named in the spec is unusable.
     /// </exception>
-    /// <exception cref="CertificatePendingException">Somebody else has yet to issue a certificate.</exception>
+    /// <exception cref="CertificatePendingException">An external issuer has not issued a certificate yet.</exception>
     Task<ClusterCertificates> PrepareAsync(ClusterLayout layout, bool mayChange, CancellationToken stop);
 }
 
-/// <summary>What is known of the certificates of a cluster.</summary>
-/// <param name="Trust">What the operator itself needs to be heard by members; null where clients need no TLS, or while
-/// there is nothing yet.</param>
-/// <param name="EndsAt">When the certificate ends that ends first; null without any.</param>
+/// <summary>The state of a cluster's certificates.</summary>
+/// <param name="Trust">The operator's TLS credentials for calling members; null without client TLS or until they are
+/// issued.</param>
+/// <param name="EndsAt">The earliest expiry time; null without certificates.</param>
 public sealed record ClusterCertificates(MemberTrust? Trust, DateTimeOffset? EndsAt)
 {
     public static ClusterCertificates None { get; } = new(null, null);
@@ -25,5 +25,5 @@ public sealed record ClusterCertificates(MemberTrust? Trust, DateTimeOffset? End
     public string? Rotation { get; init; }
 }
 
-/// <summary>A certificate has been asked for and is not there yet; the message goes behind "Waiting for".</summary>
+/// <summary>A requested certificate has not been issued yet. The message is appended to "Waiting for".</summary>
 public sealed class CertificatePendingException(string message) : Exception(message);

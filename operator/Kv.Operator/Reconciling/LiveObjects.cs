@@ -4,7 +4,7 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Asks the API each time: what is done to the world is decided on this.</summary>
+/// <summary>Reads directly from the API server. Actions are always based on these reads, never on a cache.</summary>
 public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
 {
     private const string DefaultClass = "storageclass.kubernetes.io/is-default-class";
@@ -19,7 +19,7 @@ public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
         string @namespace, string cluster, CancellationToken stop) =>
         [.. await client.ListAsync<V1PersistentVolumeClaim>(@namespace, SelectorOf(cluster), stop)];
 
-    /// <summary>Not asked here: what is gone is noticed by a watch.</summary>
+    /// <summary>Always false here; the cached implementation detects deletions through its watch.</summary>
     public bool IsServiceGone(string @namespace, string name) => false;
 
     public bool IsBudgetGone(string @namespace, string name) => false;

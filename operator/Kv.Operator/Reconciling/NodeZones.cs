@@ -4,19 +4,19 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>In which zone pods run. Newer API servers write the zone of its node on a pod; otherwise the node itself is
-/// asked, once in a while, since nodes do not move. Where nodes may not be read, zones are not known.</summary>
+/// <summary>Finds the zone of a pod. Newer API servers put the zone label on the pod; otherwise it is read from the
+/// Node and cached. Without permission to read Nodes, the zone is unknown.</summary>
 public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
 {
     private const string ZoneLabel = "topology.kubernetes.io/zone";
     private const int NodesMax = 10_000;
 
-    /// <summary>A node that is made anew under its name may be elsewhere.</summary>
+    /// <summary>Entries expire because a Node recreated under the same name may be in another zone.</summary>
     private static readonly TimeSpan KeptFor = TimeSpan.FromHours(1);
 
     private readonly ConcurrentDictionary<string, Known> _known = new();
 
-    /// <summary>Empty if it is not known, or not scheduled yet.</summary>
+    /// <summary>Empty if the zone is unknown or the pod is not scheduled yet.</summary>
     public async Task<string> OfAsync(V1Pod pod, CancellationToken stop)
     {
         if (pod.GetLabel(ZoneLabel) is { } told)

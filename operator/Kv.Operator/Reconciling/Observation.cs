@@ -5,17 +5,17 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>One look at a cluster: in the words of the plan, and the objects that these were made from.</summary>
+/// <summary>One observation of a cluster: the planner's model and the Kubernetes objects it was built from.</summary>
 public sealed record Observation(
     IReadOnlyList<V1Pod> Pods,
     IReadOnlyList<V1PersistentVolumeClaim> Volumes,
     IReadOnlyList<MemberEndpoint> Endpoints,
     FoundCluster Found)
 {
-    /// <summary>The snapshot that the first member begins with; null if it begins with nothing.</summary>
+    /// <summary>The snapshot from which the first member is restored; null if it starts empty.</summary>
     public RestoreSource? Snapshot { get; init; }
 
-    /// <summary>When the certificate ends that ends first; null if none is known.</summary>
+    /// <summary>The earliest certificate expiry; null if unknown.</summary>
     public DateTimeOffset? CertificatesEndAt { get; init; }
 
     /// <summary>The step of a CA rotation; empty if there is none, null if that is not known.</summary>
@@ -29,7 +29,7 @@ public sealed record Observation(
 
     public MemberEndpoint? EndpointOf(string member) => Endpoints.FirstOrDefault(each => each.Member == member);
 
-    /// <summary>A member that has a quorum behind it, the leader if it can be: whom to ask for changes.</summary>
+    /// <summary>The endpoint to send changes to: a member that reaches a quorum, preferably the leader.</summary>
     public MemberEndpoint? Spokesman()
     {
         MemberAnswer? answer = Found.Answers

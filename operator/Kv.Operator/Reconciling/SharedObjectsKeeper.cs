@@ -9,8 +9,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Keeps Services, budget and policy as they should be, by server-side apply of the fields that are ours.
-/// What has been applied is not applied again until it should look different or is seen to be gone.</summary>
+/// <summary>Reconciles the Services, PodDisruptionBudget and NetworkPolicy with server-side apply. An object is applied
+/// again only if its desired state changes or it is found to be deleted.</summary>
 public sealed class SharedObjectsKeeper(IKubernetesClient client)
 {
     public async Task KeepAsync(
@@ -20,7 +20,7 @@ public sealed class SharedObjectsKeeper(IKubernetesClient client)
         bool hasBudget = (layout.Spec.Disruption ?? new DisruptionSpec()).Enabled;
         bool hasPolicy = layout.Spec.NetworkPolicy?.Enabled == true;
 
-        // One that is refused is no reason to do without the others.
+        // Apply the remaining objects even if one is rejected.
         ExceptionDispatchInfo?[] failures =
         [
             await TryAsync(ApplyAsync(SharedObjects.PeerService(layout), memory, stop)),
@@ -106,7 +106,7 @@ public sealed class SharedObjectsKeeper(IKubernetesClient client)
     private static string KeyOf<TEntity>(string name) => $"{typeof(TEntity).Name}/{name}";
 }
 
-/// <summary>What is found makes an object of the cluster impossible until somebody changes it.</summary>
+/// <summary>One of the cluster's objects cannot be created until a user fixes a problem.</summary>
 public sealed class ObstacleException(Obstacle obstacle, string message) : Exception(message)
 {
     public Obstacle Obstacle { get; } = obstacle;

@@ -7,11 +7,11 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Finds out where the snapshot is that a cluster begins with, or is recovered with, and what stands against
-/// reading it. Looks only while that matters: nothing is read for a cluster that has formed.</summary>
+/// <summary>Locates the snapshot for a bootstrap or recovery and checks that it can be read. Makes no requests if
+/// neither is pending.</summary>
 public sealed class SnapshotFinder(IKubernetesClient client)
 {
-    /// <returns>Nothing, a source, or what stands against it.</returns>
+    /// <returns>The source or a problem; both are null if no snapshot is needed.</returns>
     public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
         ClusterLayout layout, ClusterRecord record, RecoveryRequest? request, CancellationToken stop)
     {
@@ -88,7 +88,7 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         },
     };
 
-    /// <summary>A snapshot tells a URL where it is in a store, and a path where it is in a volume.</summary>
+    /// <summary>The snapshot's status.location is a URL for S3 and a path for a volume.</summary>
     private static RestoreSource? SourceOf(V1KvSnapshot snapshot, long bump)
     {
         string location = snapshot.Status.Location!;

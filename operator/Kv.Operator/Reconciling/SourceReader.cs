@@ -9,19 +9,18 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Asks the members of an etcd cluster that is being adopted, at the endpoints that the specification names
-/// and at the URLs that they themselves tell. What answers there may be anything, and is believed only if it is of the
-/// right cluster.</summary>
+/// <summary>Queries an etcd cluster being adopted, at the spec's endpoints and at the members' advertised client URLs.
+/// A response is trusted only if it has the expected cluster ID.</summary>
 internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls, MemberLogin? login)
 {
-    /// <summary>The minor versions of etcd that members of ours are known to join.</summary>
+    /// <summary>The etcd minor versions that kv-node is known to be able to join.</summary>
     private static readonly Version[] Known = [new(3, 5)];
 
-    /// <summary>What a member that is not ours is called.</summary>
+    /// <summary>The operator's name for a member that it does not manage.</summary>
     public static string NameOf(ulong id) => "~" + id.ToString("x", CultureInfo.InvariantCulture);
 
-    /// <summary>Null if no cluster is being adopted.</summary>
-    /// <param name="ours">What our own members told in this look.</param>
+    /// <summary>Returns null if no adoption is in progress.</summary>
+    /// <param name="ours">The responses of the operator's own members in this reconcile.</param>
     public async Task<SourceLook?> LookAsync(
         ClusterLayout layout,
         WantedCluster wanted,
@@ -113,7 +112,8 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls,
             : new SourceFound(id);
     }
 
-    /// <summary>Members that do not hear each other are no cluster: who joined would never catch up.</summary>
+    /// <summary>Checks that the original members use the same peer URL scheme. Otherwise a new member could never catch
+    /// up.</summary>
     private static SourceFound JudgePeers(ClusterLayout layout, SourceFound found, MemberLine[] others)
     {
         string scheme = layout.PeerScheme + "://";
@@ -139,15 +139,14 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls,
     private static MemberReport Rename(MemberReport report) =>
         report with { Answer = report.Answer with { Member = NameOf(report.Answer.Id) } };
 
-    /// <summary>The lines of members that are not ours; null if nobody of that cluster could tell the members.
-    /// </summary>
+    /// <summary>The member list entries of the original members; null if no member returned the list.</summary>
     private static MemberLine[]? OthersIn(ClusterLayout layout, ulong clusterId, IReadOnlyList<MemberReport> reports) =>
         reports.Where(report => report.Answer.ClusterId == clusterId && report.Members is not null)
             .OrderByDescending(report => report.Answer.Term)
             .FirstOrDefault()?.Members!
             .Where(line => layout.MemberAt(line.PeerUrl) is null).ToArray();
 
-    /// <summary>Where members say that they are who did not answer where we were told.</summary>
+    /// <summary>The advertised client URLs of members that did not respond at the spec's endpoints.</summary>
     private static IEnumerable<string> Unheard(MemberLine[] others, EtcdSource spec, Asked[] named) => others
         .Where(line => named.All(each => each.Report?.Answer.Id != line.Id))
         .SelectMany(line => line.ClientUrls)
@@ -198,7 +197,7 @@ internal sealed class SourceReader(IKubernetesClient client, IMemberCalls calls,
     private sealed record Asked(MemberEndpoint Endpoint, MemberReport? Report, MemberCallException? Fault);
 }
 
-/// <summary>One look at an etcd cluster that is being adopted.</summary>
+/// <summary>The result of querying an etcd cluster being adopted.</summary>
 internal sealed record SourceLook(
     SourceFound Found, IReadOnlyList<MemberEndpoint> Endpoints, IReadOnlyList<MemberReport> Reports)
 {

@@ -4,7 +4,7 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>The record that the plan reads and changes, as it stands in the status of a cluster.</summary>
+/// <summary>Converts between the planner's record and the KvCluster status.</summary>
 public static class StatusRecord
 {
     public static ClusterRecord Read(KvClusterStatus status) => new()
@@ -28,7 +28,7 @@ public static class StatusRecord
         Members = [.. (status.Members ?? []).Select(Read)],
     };
 
-    /// <summary>Writes the record over a status; lines of members keep what else is in them.</summary>
+    /// <summary>Copies the record into a status, preserving the other fields of each member entry.</summary>
     public static void Write(ClusterRecord record, KvClusterStatus status)
     {
         status.ClusterId = record.ClusterId == 0 ? null : FormatId(record.ClusterId);
@@ -56,7 +56,7 @@ public static class StatusRecord
 
     public static string FormatId(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
 
-    /// <summary>0 for what is no id.</summary>
+    /// <summary>Returns 0 if the text is not a hexadecimal ID.</summary>
     public static ulong ParseId(string? text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) ? id : 0;
 

@@ -7,8 +7,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>The status of a cluster: what the plan has written down, what was found, what is being done. Made anew
-/// each time from the old one; what does not change is not written.</summary>
+/// <summary>Builds a cluster's new status from the old status, the planner's record, the observed state and the current
+/// action. An unchanged status is not written.</summary>
 public static class StatusReport
 {
     public static KvClusterStatus Make(ClusterLayout layout, Observation seen, ClusterRecord record, Step step)
@@ -48,7 +48,6 @@ public static class StatusReport
         return status;
     }
 
-    /// <summary>Whether two statuses say the same.</summary>
     public static bool AreEqual(KvClusterStatus? left, KvClusterStatus right) =>
         left is not null && KubernetesJson.Serialize(left) == KubernetesJson.Serialize(right);
 
@@ -80,12 +79,12 @@ public static class StatusReport
         seen.Found.Alarms.Where(alarm => alarm.MemberId == member.Entry?.Id)
             .Select(alarm => alarm.Kind.ToString()).Distinct().Order(StringComparer.Ordinal);
 
-    /// <summary>A status that changes with each write of a client would be written as often.</summary>
+    /// <summary>Ignores small changes, so that client writes do not cause constant status updates.</summary>
     private static long Roughly(long? before, long now) =>
         before is { } old && Math.Abs(now - old) <= Math.Max(old / 10, 64 * 1024) ? old : now;
 
-    /// <summary>The image that counts when the specification names none: one that was asked for takes the place of
-    /// the last only when all run it, so that taking a bad one back is enough.</summary>
+    /// <summary>Computes status.image, the fallback if the spec names no image. It changes only once all members run
+    /// the new image, so reverting the spec is enough to roll back a bad one.</summary>
     private static string? ImageOf(ClusterLayout layout, Scene scene, string? before)
     {
         bool isNamed = layout.Spec.Image is not null || layout.Spec.Version is not null;
@@ -94,7 +93,7 @@ public static class StatusReport
         return !isNamed || isSettled ? layout.Image : before;
     }
 
-    /// <summary>Of the oldest, whether it answers now or not: that is what the next step is measured by.</summary>
+    /// <summary>The lowest version, including members that are not responding. Upgrade checks start from it.</summary>
     private static string? OldestOf(IEnumerable<string?> versions) =>
         versions.Where(version => !string.IsNullOrEmpty(version))
             .MinBy(version => Version.TryParse(version!.Split('-')[0], out Version? parsed) ? parsed : new Version());
@@ -142,13 +141,13 @@ public static class StatusReport
     }
 }
 
-/// <summary>What the plan said in one pass, and to what question.</summary>
+/// <summary>The result of one planning run: the desired state, the rule that matched, and its action.</summary>
 public sealed record Step(WantedCluster Wanted, string Rule, ClusterAction Action)
 {
-    /// <summary>What is in the way of something else than this action; null if nothing is.</summary>
+    /// <summary>A problem that blocks something other than this action, if any.</summary>
     public ClusterAction.Blocked? Beside { get; init; }
 
-    /// <summary>What an adoption has been waiting for too long; see <see cref="AdoptionProgress"/>.</summary>
+    /// <summary>Why an adoption is stalled; see <see cref="AdoptionProgress"/>.</summary>
     public string? AdoptionDelay { get; init; }
 
     /// <summary>See <see cref="AccessReport.IsLockedOut"/>.</summary>

@@ -4,19 +4,18 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Finds volumes on disks of nodes that are no more. Their claims stay bound, and schedulers only say that no
-/// node fits, which may be so for many a reason that passes.</summary>
+/// <summary>Detects local volumes whose Kubernetes node was deleted. Their claims stay bound, and the scheduler only
+/// reports that no node fits, which also has many temporary causes.</summary>
 internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clock)
 {
     private const string NameField = "metadata.name";
     private const string SelectedNode = "volume.kubernetes.io/selected-node";
 
-    /// <summary>A machine that is restarted may be away for a while even as a node, and come back with its disk.
-    /// </summary>
+    /// <summary>A rebooting machine's Node object may disappear for a while and then return with its disk.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
-    /// <summary>Whether the volume that a pod waits for can be reached from no node, now nor later; null if the
-    /// operator may not know. If its nodes exist but are all down, also since when.</summary>
+    /// <summary>Whether a pending pod's volume is permanently unreachable from all nodes; null if the operator lacks
+    /// permission to check. If its nodes exist but are all down, also returns since when.</summary>
     public async Task<(bool? IsStranded, DateTimeOffset? DownSince)> FindAsync(
         PodFound found, V1Pod pod, V1PersistentVolumeClaim? claim, CancellationToken stop)
     {
@@ -47,7 +46,7 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
         }
     }
 
-    /// <summary>The nodes that a volume is tied to by name; none if it may be reached from others as well.</summary>
+    /// <summary>The requirements that pin a volume to named nodes; empty if other nodes can reach it too.</summary>
     private static V1NodeSelectorRequirement[] HostsOf(V1PersistentVolume? volume, string? selectedNode)
     {
         IList<V1NodeSelectorTerm> terms = volume?.Spec.NodeAffinity?.Required?.NodeSelectorTerms ?? [];

@@ -4,13 +4,13 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Finds out why a pod waits for a volume: schedulers only say that it does, and not that the storage class
-/// of the claim does not exist.</summary>
+/// <summary>Explains why a pod is waiting for its volume. The scheduler does not report that the claim's storage class
+/// is missing.</summary>
 internal static class UnboundVolumes
 {
     private const string DefaultClass = "storageclass.kubernetes.io/is-default-class";
 
-    /// <summary>The pod, with what is missing added to its trouble.</summary>
+    /// <summary>Returns the pod with the cause added to its problem description.</summary>
     public static async Task<PodFound> ExplainAsync(
         PodFound pod, V1PersistentVolumeClaim? claim, IKubernetesClient client, CancellationToken stop)
     {
@@ -42,7 +42,7 @@ internal static class UnboundVolumes
         }
         catch (KubernetesException refused) when (refused.IsForbidden)
         {
-            return null; // an operator of some namespaces only need not know
+            return null; // a namespace-scoped operator may lack this permission
         }
     }
 }

@@ -7,8 +7,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>What the specification asks for, in the words of the plan. Checks again what the schema checks: an API
-/// server may be older than its rules.</summary>
+/// <summary>Converts the spec to the planner's model. Repeats the schema's validation, because an older API server may
+/// not enforce all of its rules.</summary>
 public static class WantedReader
 {
     public static WantedCluster Read(ClusterLayout layout, PlanTimes times)

@@ -4,15 +4,15 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>The condition BackupReady: whether there is a good snapshot of the schedule that is recent. What counts are
-/// those that are there, and not that there were some.</summary>
-/// <param name="cluster">With a schedule in its specification.</param>
-/// <param name="now">The present time.</param>
+/// <summary>Computes the BackupReady condition: whether a recent, verified, scheduled snapshot exists. Deleted
+/// snapshots do not count.</summary>
+/// <param name="cluster">A cluster with a snapshot schedule.</param>
+/// <param name="now">The current time.</param>
 internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
 {
-    /// <param name="snapshots">Of the schedule, all that there are.</param>
-    /// <param name="lastSuccess">When there was a good one for the last time.</param>
-    /// <param name="staleAt">When the newest good one is too old.</param>
+    /// <param name="snapshots">All snapshots of the schedule.</param>
+    /// <param name="lastSuccess">When a snapshot last succeeded.</param>
+    /// <param name="staleAt">When the newest verified snapshot becomes too old.</param>
     public V1Condition Judge(
         IReadOnlyList<V1KvSnapshot> snapshots, DateTime? lastSuccess, DateTimeOffset? staleAt)
     {
@@ -34,12 +34,13 @@ internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
 
     public V1Condition Refuse(string message) => Say("False", "InvalidSchedule", message);
 
-    /// <summary>When the newest good one was done of those that are there to stay; null if there is none.</summary>
+    /// <summary>The completion time of the newest verified snapshot that is not being deleted; null if there is none.
+    /// </summary>
     public static DateTime? NewestOf(IEnumerable<V1KvSnapshot> snapshots) => snapshots
         .Where(each => SnapshotReport.IsGood(each) && each.DeletionTimestamp() is null)
         .Select(each => (DateTime?)Retention.TimeOf(each)).Max();
 
-    /// <summary>What the last one says that is not good, to be put behind a sentence.</summary>
+    /// <summary>The newest snapshot's message if it is pending or failed, formatted as a message suffix.</summary>
     private static string CauseOf(IEnumerable<V1KvSnapshot> snapshots)
     {
         V1KvSnapshot? last = snapshots.Where(each => each.DeletionTimestamp() is null)

@@ -2,15 +2,15 @@ using System.Globalization;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>One field of a cron schedule: which of its values it names, as bits.</summary>
-/// <param name="IsAny">Whether it begins with a star, and so does not restrict by itself.</param>
+/// <summary>One field of a cron schedule, as a bit set of matching values.</summary>
+/// <param name="IsAny">Whether the field starts with an asterisk, and so counts as unrestricted.</param>
 internal readonly record struct CronField(ulong Bits, bool IsAny)
 {
     public bool Has(int value) => (Bits & (1UL << value)) != 0;
 
-    /// <param name="text">Items by commas: a star, a value, or a range, each perhaps with a step.</param>
-    /// <param name="names">What values from <paramref name="minimum"/> on may be called; none if null.</param>
-    /// <exception cref="FormatException">It says what is wrong, in words for people.</exception>
+    /// <param name="text">Comma-separated items: an asterisk, a value or a range, each with an optional step.</param>
+    /// <param name="names">Optional names for the values, starting at <paramref name="minimum"/>.</param>
+    /// <exception cref="FormatException">The field is invalid. The message is meant for users.</exception>
     public static CronField Parse(string what, string text, int minimum, int maximum, string[]? names = null)
     {
         ulong bits = 0;

@@ -1,10 +1,10 @@
 namespace Kv.Operator.Snapshots;
 
-/// <summary>A schedule of five fields: minute, hour, day of the month, month, day of the week, by the clock of a time
-/// zone. As with cron, of two days that are both restricted either is enough.
-/// <para>Where clocks are changed, a schedule at given hours loses no run and does none twice: a time that is skipped
-/// comes when the gap is over, one that is there twice counts the first time. One for every hour or so goes on by
-/// real time.</para></summary>
+/// <summary>A cron schedule (minute, hour, day of month, month, day of week) in a time zone. As in cron, if both day
+/// fields are restricted, either may match.
+/// <para>Across daylight saving changes, a schedule with fixed times neither skips nor repeats a run: a skipped time
+/// runs at the end of the gap, and a repeated time runs at its first occurrence. A schedule with a wildcard minute or
+/// hour follows real time.</para></summary>
 public sealed class CronSchedule
 {
     private static readonly string[] Months =
@@ -15,7 +15,7 @@ public sealed class CronSchedule
     /// <summary>Leap days are at most eight years apart.</summary>
     private const int YearsMax = 9;
 
-    /// <summary>No clock is changed by more than a day.</summary>
+    /// <summary>No change of UTC offset exceeds a day.</summary>
     private static readonly TimeSpan ChangeMax = TimeSpan.FromHours(25);
 
     private readonly CronField _minutes;
@@ -37,8 +37,8 @@ public sealed class CronSchedule
     }
 
     /// <param name="text">The five fields.</param>
-    /// <param name="timeZone">A name of the IANA's database; UTC if null.</param>
-    /// <exception cref="FormatException">It says what is wrong, in words for people.</exception>
+    /// <param name="timeZone">An IANA time zone name; null for UTC.</param>
+    /// <exception cref="FormatException">The schedule is invalid. The message is meant for users.</exception>
     public static CronSchedule Parse(string text, string? timeZone = null)
     {
         string[] fields = text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
@@ -57,10 +57,10 @@ public sealed class CronSchedule
             : schedule;
     }
 
-    /// <summary>The first time after a moment; null if there is none.</summary>
+    /// <summary>The first run after the given time; null if there is none.</summary>
     public DateTimeOffset? Next(DateTimeOffset after)
     {
-        // Wall times do not come in the order of real time where clocks are changed, so those around are looked at too.
+        // Near a change of UTC offset, local times are not in real-time order, so also search the surrounding times.
         DateTime wall = WallOf(after);
         bool isNearChange = _zone.GetUtcOffset(after - ChangeMax) != _zone.GetUtcOffset(after + ChangeMax);
         DateTime from = isNearChange ? wall - ChangeMax : wall;
@@ -80,10 +80,10 @@ public sealed class CronSchedule
         return best;
     }
 
-    /// <summary>The last time in a span, its end included; null if there is none.</summary>
+    /// <summary>The last run in an interval, including its end; null if there is none.</summary>
     public DateTimeOffset? LastWithin(DateTimeOffset after, DateTimeOffset until)
     {
-        // From near the end if there is one there: there may be very many.
+        // Start near the end if possible, because a long interval may contain very many runs.
         DateTimeOffset near = until - TimeSpan.FromHours(2);
         DateTimeOffset from = near > after && Next(near) <= until ? near : after;
         DateTimeOffset? last = null;
@@ -118,7 +118,7 @@ public sealed class CronSchedule
             yield return new DateTimeOffset(wall, offsets.Min());
     }
 
-    /// <summary>The first wall time after another that the fields name.</summary>
+    /// <summary>The first local time after the given one that matches the fields.</summary>
     private DateTime? NextWall(DateTime after, int yearMax)
     {
         DateTime time = new DateTime(after.Year, after.Month, after.Day, after.Hour, after.Minute, 0).AddMinutes(1);

@@ -5,7 +5,7 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>What a deletion was aimed at.</summary>
+/// <summary>The target of a delete request: the object itself, its namespace or its CRD.</summary>
 internal enum DeletionScope
 {
     Itself,

@@ -5,9 +5,9 @@ using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>What the pods of a Job have said.</summary>
-/// <param name="Revision">Null, as what follows, if none has taken a snapshot.</param>
-/// <param name="Trouble">Why it does not get on, or has failed; null if nothing is known to be wrong.</param>
+/// <summary>The result reported by a snapshot Job's pods.</summary>
+/// <param name="Revision">Null if no pod has taken the snapshot; the size and hash are then null too.</param>
+/// <param name="Trouble">Why the Job is stuck or has failed; null if no problem is known.</param>
 public sealed record JobAnswer(long? Revision, long? Size, string? Sha256, bool IsVerified, string? Trouble)
 {
     private static readonly JsonSerializerOptions Form = new() { PropertyNameCaseInsensitive = true };

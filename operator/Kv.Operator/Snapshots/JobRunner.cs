@@ -22,7 +22,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         }
         catch (KubernetesException there) when (there.IsAlreadyExists)
         {
-            // An earlier pass created it.
+            // An earlier reconcile created it.
         }
     }
 

@@ -3,9 +3,9 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Which snapshots of a schedule are kept no longer. A good one goes when none of the rules wants it any more;
-/// the newest good one stays whatever they say, and so does all that is not over. Of those that failed, which hold
-/// nothing, the last few stay to be looked at.</summary>
+/// <summary>Selects the scheduled snapshots to delete. A verified snapshot expires when no retention rule keeps it. The
+/// newest verified snapshot and all unfinished ones are always kept. The last three failed snapshots are kept for
+/// diagnosis.</summary>
 public static class Retention
 {
     private const int FailedMax = 3;
@@ -29,7 +29,7 @@ public static class Retention
         return [.. failed, .. good];
     }
 
-    /// <summary>When a snapshot was over.</summary>
+    /// <summary>The snapshot's completion time, or else its creation time.</summary>
     public static DateTime TimeOf(V1KvSnapshot snapshot) =>
         snapshot.Status?.CompletedAt ?? snapshot.CreationTimestamp() ?? DateTime.UnixEpoch;
 }

@@ -4,13 +4,13 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>What a schedule comes to at a moment: a function of what is written down and what is there.</summary>
-/// <param name="Status">What is to be written down.</param>
-/// <param name="Condition">BackupReady.</param>
-/// <param name="Misplaced">Snapshots to delete, since they wait for something at a place that is no longer the
-/// schedule's: for ever, and all later ones with them.</param>
-/// <param name="Expired">Snapshots that are kept no longer, unless somebody reads them.</param>
-/// <param name="Recheck">When something may be due.</param>
+/// <summary>The next steps of a snapshot schedule, computed from its status and the existing snapshots.</summary>
+/// <param name="Status">The status to save.</param>
+/// <param name="Condition">The BackupReady condition.</param>
+/// <param name="Misplaced">Pending snapshots with an outdated destination. They are deleted because they would block
+/// later runs.</param>
+/// <param name="Expired">Snapshots to delete, unless a restore is using them.</param>
+/// <param name="Recheck">When the next step may be due.</param>
 internal sealed record SchedulePlan(
     KvScheduleStatus Status,
     V1Condition Condition,
@@ -23,10 +23,9 @@ internal sealed record SchedulePlan(
     private static readonly TimeSpan RecheckMax = TimeSpan.FromHours(1);
     private static readonly TimeSpan RecheckMin = TimeSpan.FromSeconds(1);
 
-    /// <param name="cluster">With a schedule in its specification.</param>
-    /// <param name="snapshots">Of this very cluster's schedule, all that there are.</param>
-    /// <param name="upgrades">All that were taken before its upgrades: a kind of their own, with a newest of their own.
-    /// </param>
+    /// <param name="cluster">A cluster with a snapshot schedule.</param>
+    /// <param name="snapshots">All scheduled snapshots of this cluster.</param>
+    /// <param name="upgrades">All its pre-upgrade snapshots. Retention applies to them separately.</param>
     public static SchedulePlan Make(
         V1KvCluster cluster,
         IReadOnlyList<V1KvSnapshot> snapshots,
@@ -44,7 +43,7 @@ internal sealed record SchedulePlan(
         }
         catch (FormatException fault)
         {
-            // What was taken stays as it is until it is known again what is wanted.
+            // Delete no snapshots while the schedule is invalid.
             return new SchedulePlan(before, condition.Refuse(fault.Message), [], [], RecheckMax);
         }
 
@@ -81,8 +80,8 @@ internal sealed record SchedulePlan(
             TimeSpan.FromTicks(Math.Clamp(recheck.Ticks, RecheckMin.Ticks, RecheckMax.Ticks)));
     }
 
-    /// <summary>The run under way is over when its snapshot is. One that is not there is still to be made, as is one
-    /// that is misplaced once that is gone.</summary>
+    /// <summary>The name of the current run's snapshot; null once it has finished. A missing snapshot has yet to be
+    /// created, and one with an outdated destination is recreated after its deletion.</summary>
     private static string? CurrentOf(
         KvScheduleStatus before, IReadOnlyList<V1KvSnapshot> snapshots, SnapshotDestination destination) =>
         snapshots.FirstOrDefault(each => each.Name() == before.Current) is { } current &&
@@ -91,8 +90,8 @@ internal sealed record SchedulePlan(
             ? null
             : before.Current;
 
-    /// <summary>The last time that has come since the last run: of several that were missed one is made
-    /// good.</summary>
+    /// <summary>The latest scheduled time since the last run. If several runs were missed, only one is made up.
+    /// </summary>
     private static DateTimeOffset? DueAt(
         SnapshotScheduleSpec spec, CronSchedule cron, KvScheduleStatus status, DateTimeOffset now)
     {
@@ -110,7 +109,7 @@ internal sealed record SchedulePlan(
         return $"{cluster.Name()}-{due.UtcDateTime:yyyyMMdd-HHmm}-{Convert.ToHexStringLower(hash.AsSpan(0, 2))}";
     }
 
-    /// <summary>Twice the interval after the last good one: when the second run after it comes.</summary>
+    /// <summary>A snapshot becomes stale when the second scheduled run after it is due.</summary>
     private static DateTimeOffset? StaleAt(CronSchedule cron, DateTime newest) =>
         cron.Next(Utc(newest)) is { } first ? cron.Next(first) : null;
 

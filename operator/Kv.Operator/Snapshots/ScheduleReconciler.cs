@@ -5,13 +5,13 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Makes KvSnapshots by the schedule of a cluster, one at a time, and deletes those that are kept no longer.
-/// That a run is due is written down before its snapshot is made; the name of that follows from the time it was due,
-/// so that it is made once.</summary>
+/// <summary>Creates scheduled KvSnapshots one at a time and deletes expired ones. A due run is saved in the status
+/// before its snapshot is created. The snapshot's name is derived from the due time, so it is created only once.
+/// </summary>
 public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents events, TimeProvider clock)
 {
-    /// <returns>When to look again though nothing is heard; null for never.</returns>
-    /// <exception cref="KubernetesException">The API refused something; to be tried again later.</exception>
+    /// <returns>The requeue delay; null for no requeue.</returns>
+    /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken stop)
     {
         V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(name, @namespace, stop);
@@ -45,8 +45,8 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
         return plan.Recheck;
     }
 
-    /// <summary>Those that no cluster of the namespace reads: not this one alone, for another may be made of it.
-    /// </summary>
+    /// <summary>Filters out snapshots in use by a restore. Checks all clusters in the namespace, because any of them
+    /// may restore from one.</summary>
     private async Task<IReadOnlyList<V1KvSnapshot>> UnreadAsync(
         V1KvCluster cluster, IReadOnlyList<V1KvSnapshot> snapshots, CancellationToken stop)
     {
@@ -64,7 +64,7 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
         await client.DeleteAsync(snapshot, stop);
     }
 
-    /// <summary>Those of this very cluster.</summary>
+    /// <summary>Lists this cluster's snapshots, excluding those of an earlier cluster with the same name.</summary>
     private async Task<V1KvSnapshot[]> FindAsync(V1KvCluster cluster, string label, CancellationToken stop)
     {
         IList<V1KvSnapshot> found =
@@ -108,11 +108,11 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
         }
         catch (KubernetesException there) when (there.IsAlreadyExists)
         {
-            // An earlier pass has made it.
+            // An earlier reconcile created it.
         }
     }
 
-    /// <summary>Writes the schedule's part of the status if it says something new, and leaves the rest.</summary>
+    /// <summary>Writes the schedule's part of the status if it changed, and preserves the rest.</summary>
     private async Task WriteAsync(
         V1KvCluster cluster, KvScheduleStatus? status, V1Condition? condition, CancellationToken stop)
     {

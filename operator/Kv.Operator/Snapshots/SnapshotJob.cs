@@ -5,8 +5,8 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>The Jobs of a snapshot: one takes it, another deletes it. Their pods run the node's image, fit for the
-/// restricted profile, and answer in their termination message.</summary>
+/// <summary>Builds the Jobs that take and delete a snapshot. Their pods run the kv-node image, meet the restricted Pod
+/// Security Standard, and report their result in the termination message.</summary>
 public static class SnapshotJob
 {
     public const string Container = "snapshot";
@@ -18,17 +18,17 @@ public static class SnapshotJob
     private const string TlsFolder = "/etc/kv/tls";
     private const string TlsVolume = "tls";
 
-    // 4 MiB, as the runtime wants it: in hexadecimal. By default it may let as much garbage wait as the processor's
-    // largest cache has room for, and what is made here is garbage at once.
+    // 4 MiB, in hexadecimal as the .NET runtime expects. By default generation 0 can grow to the size of the largest
+    // CPU cache, which wastes memory on the Job's short-lived allocations.
     private const string YoungGenerationMaxBytes = "400000";
 
     private const int RetryMax = 3;
 
-    /// <summary>A Job that is gone before its answer was read is made again, and finds what the first has
-    /// done.</summary>
+    /// <summary>If the Job expires before its result is read, it is recreated and finds the existing snapshot.
+    /// </summary>
     private const int TakenTtlSeconds = 86_400;
 
-    /// <summary>A Job that could not delete is made again when it is gone.</summary>
+    /// <summary>A failed delete Job is recreated after it expires, so this is also the retry delay.</summary>
     private const int DeletedTtlSeconds = 300;
 
     public static V1Job Take(V1KvSnapshot snapshot, ClusterLayout layout)
@@ -80,12 +80,13 @@ public static class SnapshotJob
         return job;
     }
 
-    /// <summary>Members that a snapshot may be taken from; which of them is best is found out by the Job.</summary>
+    /// <summary>The members that can provide a snapshot. The Job picks the best one.</summary>
     public static IReadOnlyList<string> ReadyMembers(V1KvCluster cluster) =>
         [.. (cluster.Status?.Members ?? []).Where(member => member.Role is "Leader" or "Voter")
             .Select(member => member.Name)];
 
-    /// <summary>How long a snapshot may take; and before, how long it waits for what is missing.</summary>
+    /// <summary>The time limit for taking a snapshot. The same limit applies separately to waiting for its
+    /// prerequisites.</summary>
     public static TimeSpan DeadlineOf(V1KvSnapshot snapshot) =>
         SpanText.Parse(snapshot.Spec.Deadline) ?? DefaultDeadline;
 

@@ -5,25 +5,26 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Names that objects around snapshots carry; they are looked for by them, and so never change.</summary>
+/// <summary>Label, annotation and Job names for snapshots. Existing objects are looked up by them, so they must never
+/// change.</summary>
 public static class SnapshotNames
 {
-    /// <summary>Holds a KvSnapshot until its snapshot is deleted where it is kept.</summary>
+    /// <summary>Blocks the deletion of a KvSnapshot until its file has been deleted.</summary>
     public const string Finalizer = "kvoperator.io/snapshot";
 
     /// <summary>On Jobs and their pods: the name of the Job.</summary>
     public const string JobLabel = "kvoperator.io/snapshot-job";
 
-    /// <summary>On a KvSnapshot: the cluster whose schedule it was made by.</summary>
+    /// <summary>On a KvSnapshot: the cluster whose schedule created it.</summary>
     public const string ScheduleLabel = "kvoperator.io/snapshot-schedule";
 
-    /// <summary>On a KvSnapshot: the time of the schedule that it was made for.</summary>
+    /// <summary>On a KvSnapshot: its scheduled time.</summary>
     public const string ScheduledAt = "kvoperator.io/scheduled-at";
 
-    /// <summary>On a KvSnapshot: the cluster before whose upgrade it was taken.</summary>
+    /// <summary>On a pre-upgrade KvSnapshot: the name of the cluster.</summary>
     public const string UpgradeLabel = "kvoperator.io/snapshot-before-upgrade";
 
-    /// <summary>On a KvSnapshot before an upgrade: when it was asked for, as the cluster's status has it.</summary>
+    /// <summary>On a pre-upgrade KvSnapshot: the request time, as recorded in the cluster's status.</summary>
     public const string AskedAt = "kvoperator.io/asked-at";
 
     private const int NameMax = 40;
@@ -32,7 +33,8 @@ public static class SnapshotNames
 
     public static string DeleteJobOf(V1KvSnapshot snapshot) => JobOf(snapshot, "delete");
 
-    /// <summary>Of this very object: one that is made anew under the same name has other Jobs.</summary>
+    /// <summary>Includes a hash of the UID, so that a KvSnapshot recreated under the same name gets different Jobs.
+    /// </summary>
     private static string JobOf(V1KvSnapshot snapshot, string what)
     {
         string name = snapshot.Name().Replace('.', '-');

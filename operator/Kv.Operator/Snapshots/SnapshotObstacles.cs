@@ -6,11 +6,11 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Why a snapshot cannot be taken now: what is missing, in words that say what to do. All of it may come.
-/// </summary>
+/// <summary>Checks a snapshot's prerequisites and explains how to fix a missing one. Every such problem may be
+/// temporary.</summary>
 public sealed class SnapshotObstacles(IKubernetesClient client)
 {
-    /// <returns>Null if nothing is in the way.</returns>
+    /// <returns>Null if all prerequisites are met.</returns>
     public async Task<(string Reason, string Message)?> FindAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken stop)
     {
@@ -35,7 +35,7 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
         return await FindAtPlaceAsync(snapshot, stop);
     }
 
-    /// <summary>Of the place alone, which is all that counts for deleting.</summary>
+    /// <summary>Checks only the destination, which is all that a deletion needs.</summary>
     public async Task<(string Reason, string Message)?> FindAtPlaceAsync(
         V1KvSnapshot snapshot, CancellationToken stop)
     {
@@ -54,7 +54,8 @@ public sealed class SnapshotObstacles(IKubernetesClient client)
             : null;
     }
 
-    /// <summary>Checks again what the schema checks: an API server may be older than its rules.</summary>
+    /// <summary>Repeats the schema's validation, because an older API server may not enforce all of its rules.
+    /// </summary>
     private static string? ProblemOf(KvSnapshotSpec spec)
     {
         SnapshotDestination destination = spec.Destination;

@@ -4,8 +4,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Who reads a snapshot, or is about to: a cluster that begins with it and has not formed yet, or that is
-/// recovered with it. Until it is through, the snapshot is not to go.</summary>
+/// <summary>Detects whether a cluster needs a snapshot for a pending bootstrap or recovery. Such a snapshot must not be
+/// deleted.</summary>
 internal static class SnapshotReaders
 {
     public static bool IsReadBy(V1KvCluster cluster, V1KvSnapshot snapshot)
@@ -18,7 +18,7 @@ internal static class SnapshotReaders
         return isRecovered || source?.Name == name || IsAt(source?.Location, snapshot);
     }
 
-    /// <summary>Whether a place that is named without the KvSnapshot is the one where it is kept.</summary>
+    /// <summary>Whether an explicit location refers to this KvSnapshot's file.</summary>
     private static bool IsAt(SnapshotLocation? location, V1KvSnapshot snapshot) => location switch
     {
         { PersistentVolumeClaim: { } file } =>

@@ -8,18 +8,18 @@ using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Brings one KvSnapshot to its end: waits for what is missing, writes down that it is begun, has a Job take
-/// it, and writes down what the Job says. Whatever it does has a name that is always the same, so a pass that is
-/// repeated, by an operator that knows nothing, finds what the one before has done.
+/// <summary>Reconciles a KvSnapshot: waits for its prerequisites, records the start, runs a Job, and records the Job's
+/// result. All names are deterministic, so a restarted operator finds the earlier work.
 /// <code>
 /// Pending ──► Running ──► Verifying ──► Done
-///    what is missing  │ the Job has ended, its answer is awaited
-///                     └──► Failed
+///                └──► Failed
+///
+/// Pending: a prerequisite is missing.  Verifying: the Job has ended; its result is awaited.
 /// </code></summary>
 public sealed class SnapshotReconciler(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
-    /// <summary>What is missing, and what a pod waits for, is looked at as often.</summary>
+    /// <summary>The polling interval for missing prerequisites and pending pods.</summary>
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
@@ -37,8 +37,8 @@ public sealed class SnapshotReconciler(
         snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
         (Deletions is null || await Deletions.NeedsFinalizersAsync(snapshot.Namespace() ?? "", stop));
 
-    /// <returns>When to look again though nothing is heard; null for never.</returns>
-    /// <exception cref="KubernetesException">The API refused something; to be tried again later.</exception>
+    /// <returns>The requeue delay; null for no requeue.</returns>
+    /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken stop)
     {
         V1KvSnapshot? snapshot = await client.GetAsync<V1KvSnapshot>(name, @namespace, stop);
@@ -62,7 +62,7 @@ public sealed class SnapshotReconciler(
         return await AwaitAsync(snapshot, obstacle.Reason, obstacle.Message, stop);
     }
 
-    /// <summary>Says what is waited for, and for no longer than the snapshot may take: others wait for this one.
+    /// <summary>Reports why the snapshot is pending. Fails it at its deadline, because it blocks later snapshots.
     /// </summary>
     private async Task<TimeSpan?> AwaitAsync(
         V1KvSnapshot snapshot, string reason, string message, CancellationToken stop)
@@ -83,7 +83,7 @@ public sealed class SnapshotReconciler(
         return null;
     }
 
-    /// <summary>The object that is kept elsewhere is only held by a finalizer where it is to be deleted with this one.
+    /// <summary>Adds or removes the finalizer. It is needed only if the file is to be deleted with the KvSnapshot.
     /// </summary>
     private async Task<bool> KeepFinalizerAsync(V1KvSnapshot snapshot, CancellationToken stop)
     {
@@ -162,7 +162,7 @@ public sealed class SnapshotReconciler(
             snapshot, SnapshotReport.Verifying, "Verifying", "The Job has finished. Waiting for its result.", stop);
         if (!answer.HasPods)
         {
-            // With its pods its answer is gone; another Job finds what it has done.
+            // The result was lost with the Job's pods. A new Job will find the existing snapshot.
             await client.DeleteAsync(job, "Background", stop);
         }
 
@@ -191,7 +191,7 @@ public sealed class SnapshotReconciler(
         return null;
     }
 
-    /// <summary>Writes the status if it says something new, and tells of it.</summary>
+    /// <summary>Writes the status if it changed, and publishes an event.</summary>
     private async Task<V1KvSnapshot> ReportAsync(
         V1KvSnapshot snapshot,
         string phase,

@@ -23,7 +23,7 @@ internal sealed class SnapshotRemoval(
     private readonly SnapshotObstacles _obstacles = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
-    /// <returns>When to look again; null once the object has been let go.</returns>
+    /// <returns>The requeue delay; null once the finalizer is removed.</returns>
     public async Task<TimeSpan?> AdvanceAsync(V1KvSnapshot snapshot, CancellationToken stop)
     {
         if (!snapshot.HasFinalizer(SnapshotNames.Finalizer))
@@ -77,7 +77,7 @@ internal sealed class SnapshotRemoval(
         };
     }
 
-    /// <returns>Whether there is still somebody to be waited for.</returns>
+    /// <returns>Whether the Job that takes the snapshot still exists.</returns>
     private async Task<bool> EndTakingAsync(V1KvSnapshot snapshot, CancellationToken stop)
     {
         V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), snapshot.Namespace(), stop);
@@ -85,7 +85,7 @@ internal sealed class SnapshotRemoval(
             return false;
         if (job.DeletionTimestamp() is null)
         {
-            // In the foreground: the Job is gone when its pods are.
+            // With foreground deletion, the Job disappears only after its pods.
             await client.DeleteAsync(job, "Foreground", stop);
         }
 
@@ -100,7 +100,7 @@ internal sealed class SnapshotRemoval(
 
         (string Reason, string Message)? obstacle = await _obstacles.FindAtPlaceAsync(snapshot, stop);
         if (obstacle?.Reason == "ClaimMissing")
-            return await LetGoAsync(snapshot, stop); // the volume took it along
+            return await LetGoAsync(snapshot, stop); // the file was deleted with the volume
         if (obstacle is { } found)
             return Block(snapshot, found.Message);
         await _jobs.StartAsync(SnapshotJob.Delete(snapshot, layout), snapshot, layout, stop);
@@ -129,7 +129,7 @@ internal sealed class SnapshotRemoval(
 
         events.Publish(snapshot, isWarning: true, "DeletionFailed",
             $"The snapshot could not be deleted: {answer.Trouble ?? failed.Message}");
-        return TimeSpan.FromMinutes(1); // the Job is made again when its time is over
+        return TimeSpan.FromMinutes(1); // the Job is recreated after its TTL
     }
 
     private TimeSpan Block(V1KvSnapshot snapshot, string cause)
@@ -150,7 +150,7 @@ internal sealed class SnapshotRemoval(
         }
         catch (KubernetesException gone) when (gone.IsNotFound)
         {
-            // An earlier pass has let it go.
+            // An earlier reconcile removed the finalizer.
         }
 
         return null;

@@ -5,7 +5,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>The status of a snapshot. Phases and reasons are documented in the README; people alert on them.</summary>
+/// <summary>Builds and interprets a snapshot's status. Phases and reasons are documented in the README; users alert on
+/// them.</summary>
 public static class SnapshotReport
 {
     public const string Pending = "Pending";
@@ -23,14 +24,14 @@ public static class SnapshotReport
     public static string? TroubleOf(V1KvSnapshot snapshot) =>
         snapshot.Status?.Message?.Split(TroubleMarker, 2) is [_, var trouble] ? trouble : null;
 
-    /// <summary>Whether it stays as it is.</summary>
+    /// <summary>Whether the snapshot is in a terminal phase.</summary>
     public static bool IsOver(V1KvSnapshot snapshot) => snapshot.Status?.Phase is Done or Failed;
 
-    /// <summary>Whether there is a snapshot, and a good one.</summary>
+    /// <summary>Whether the snapshot is complete and verified.</summary>
     public static bool IsGood(V1KvSnapshot snapshot) => snapshot.Status is { Phase: Done, Verified: true };
 
-    /// <summary>Whether it has not begun, and is to be kept elsewhere than is wanted by now: its own place cannot be
-    /// changed.</summary>
+    /// <summary>Whether the snapshot has not started and its destination, which is immutable, differs from the desired
+    /// one.</summary>
     public static bool IsMisplaced(V1KvSnapshot snapshot, SnapshotDestination wanted) =>
         snapshot.Status?.StartedAt is null && !IsOver(snapshot) &&
         KubernetesJson.Serialize(snapshot.Spec.Destination) != KubernetesJson.Serialize(wanted);
@@ -41,7 +42,7 @@ public static class SnapshotReport
         KvSnapshotStatus status = KubernetesJson.Clone(snapshot.Status ?? new KvSnapshotStatus());
         status.Phase = phase;
         status.Message = message;
-        bool hasBegun = phase is not (Pending or Failed); // what fails may never have begun, and then left nothing
+        bool hasBegun = phase is not (Pending or Failed); // it can fail without starting, and then has no file
         if (hasBegun)
             status.StartedAt ??= now.UtcDateTime;
         if (phase is Done or Failed)
@@ -63,7 +64,7 @@ public static class SnapshotReport
         return status;
     }
 
-    /// <summary>Since when it is known that there is something to be done; null if nobody has looked yet.</summary>
+    /// <summary>When the snapshot started waiting; null before its first reconcile.</summary>
     public static DateTime? SinceOf(V1KvSnapshot snapshot) =>
         snapshot.Status?.Conditions?.FirstOrDefault()?.LastTransitionTime;
 

@@ -5,8 +5,8 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Where a snapshot is kept, as a pod of the node sees it: the URL, the flags and variables that go with it,
-/// and the volume. The same for whoever writes, deletes or reads it.</summary>
+/// <summary>The URL, flags, variables and volume with which a kv-node pod writes, reads or deletes a snapshot.
+/// </summary>
 public sealed class SnapshotSite
 {
     public const string MountPath = "/snapshots";
@@ -20,19 +20,19 @@ public sealed class SnapshotSite
         (Url, Location) = (url, location);
     }
 
-    /// <summary>What commands of the node are given.</summary>
+    /// <summary>The URL passed to kv-node commands.</summary>
     public string Url { get; }
 
-    /// <summary>What people are told: the URL, or the path in the volume.</summary>
+    /// <summary>The location shown to users: the URL, or the path in the volume.</summary>
     public string Location { get; }
 
-    /// <summary>The claim it is in; null for S3.</summary>
+    /// <summary>The claim that holds the snapshot; null for S3.</summary>
     public string? Claim => _destination.PersistentVolumeClaim?.ClaimName;
 
-    /// <summary>The Secret it is reached with; null for a claim.</summary>
+    /// <summary>The Secret with the S3 credentials; null for a claim.</summary>
     public string? Secret => _destination.S3?.CredentialsSecret;
 
-    /// <summary>Where this object's snapshot is, or is to be: a name that is its own in the place.</summary>
+    /// <summary>Computes the snapshot's location, which is unique within its destination.</summary>
     public static SnapshotSite Of(V1KvSnapshot snapshot)
     {
         string name = $"{snapshot.Spec.Cluster}/{snapshot.Name()}.db";

@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Time spans as people write them: 90m, 12h, 30d, 4w.</summary>
+/// <summary>Parses durations such as 90m, 12h, 30d and 4w.</summary>
 public static class SpanText
 {
-    /// <summary>Null for what is no such text.</summary>
+    /// <summary>Returns null if the text is not a duration.</summary>
     public static TimeSpan? Parse(string? text)
     {
         if (string.IsNullOrEmpty(text))

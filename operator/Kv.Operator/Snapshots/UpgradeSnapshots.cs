@@ -7,8 +7,7 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>The KvSnapshots that are taken before upgrades. They stay when the cluster is deleted, as all others do.
-/// </summary>
+/// <summary>Builds and finds pre-upgrade KvSnapshots. Like all snapshots, they outlive their cluster.</summary>
 public static class UpgradeSnapshots
 {
     public static V1KvSnapshot Build(ClusterLayout layout, ClusterAction.TakeSnapshot take) => new()
@@ -38,8 +37,8 @@ public static class UpgradeSnapshots
         },
     };
 
-    /// <summary>Looks for the one that is asked for; not, if none is awaited.</summary>
-    /// <exception cref="KubernetesException">The API refused; to be tried again later.</exception>
+    /// <summary>Reads the requested snapshot, if an upgrade is waiting for one.</summary>
+    /// <exception cref="KubernetesException">The API server rejected the request; retry later.</exception>
     public static async Task<UpgradeSnapshotFound?> FindAsync(
         IKubernetesClient client,
         ClusterLayout layout,

@@ -1,29 +1,27 @@
 namespace Kv.Operator.Trust;
 
-/// <summary>What to do with the authority and the certificates of a cluster now: a function of what there is and the
-/// time.</summary>
+/// <summary>Decides when to rotate a cluster's CA and renew its certificates, from their state and the current time.
+/// </summary>
 public static class AuthorityPlan
 {
     public static TimeSpan AuthorityLife { get; } = TimeSpan.FromDays(3650);
 
     public static TimeSpan LeafLife { get; } = TimeSpan.FromDays(90);
 
-    /// <summary>How long until every process has surely read its files again: kubelets project Secrets within a minute
-    /// and a half.</summary>
+    /// <summary>Long enough for every process to reload its certificates. Kubelets update mounted Secrets within 90
+    /// seconds.</summary>
     public static TimeSpan DefaultSettling { get; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>At two thirds of a life there is time left to notice that renewing does not work.</summary>
+    /// <summary>Renewing at two thirds of the lifetime leaves time to notice a failure.</summary>
     public static bool IsDue(IssuedCertificate certificate, DateTimeOffset now) =>
         now >= certificate.NotBefore + ((certificate.NotAfter - certificate.NotBefore) * 2 / 3);
 
-    /// <summary>The state after the next step of a change of authority; the same if there is no step to
-    /// take.</summary>
-    /// <param name="isKnown">Whether all certificates are by this state already, and all trust what it says. Time
-    /// counts only from then on: a Secret that could not be written for a while would part its readers from the rest.
-    /// </param>
-    /// <param name="isAsked">Whether somebody wants a new authority though the old one would last.</param>
-    /// <param name="settling">Between two steps.</param>
-    /// <param name="make">Makes an authority.</param>
+    /// <summary>Returns the state after the next CA rotation step, or the same state if no step is due.</summary>
+    /// <param name="isKnown">Whether all Secrets already match this state. The delay starts only then; otherwise a
+    /// Secret that was written late would cut its users off from the others.</param>
+    /// <param name="isAsked">Whether a user requested an early rotation.</param>
+    /// <param name="settling">The delay between steps.</param>
+    /// <param name="make">Creates a CA.</param>
     public static AuthorityState Step(
         AuthorityState state,
         bool isKnown,

@@ -1,29 +1,29 @@
 namespace Kv.Operator.Trust;
 
-/// <summary>The authority of a cluster, and on its way in or out perhaps a second one. Changing it takes three steps,
-/// each long enough for every process to have read its files again:
+/// <summary>A cluster's CA, plus the next or previous CA during a rotation. A rotation has three transitions, far
+/// enough apart for every process to reload its certificates:
 /// <code>
-///               issues    trusted by all
+///               issuer    trusted by all
 ///   steady        A        A
-///   introduced    A        A B      the next authority is made known, and signs nothing
-///   switched      B        A B      certificates are issued anew by it
-///   steady        B          B      the old one is forgotten
+///   introduced    A        A B      the new CA is trusted but signs nothing yet
+///   switched      B        A B      the new CA reissues all certificates
+///   steady        B          B      the old CA is dropped
 /// </code></summary>
 public sealed record AuthorityState(IssuedCertificate Current)
 {
-    /// <summary>Made known, but not used yet.</summary>
+    /// <summary>The new CA: trusted, but not issuing yet.</summary>
     public IssuedCertificate? Next { get; init; }
 
-    /// <summary>Not used any more, but still known.</summary>
+    /// <summary>The old CA: still trusted, but no longer issuing.</summary>
     public IssuedCertificate? Previous { get; init; }
 
     /// <summary>When the last step was taken.</summary>
     public DateTimeOffset StepAt { get; init; }
 
-    /// <summary>Whether no change is under way.</summary>
+    /// <summary>Whether no rotation is in progress.</summary>
     public bool IsSteady => this is { Next: null, Previous: null };
 
-    /// <summary>The current step, for the status; empty if no change is under way.</summary>
+    /// <summary>The current step, for the status; empty if no rotation is in progress.</summary>
     public string Describe() => this switch
     {
         { Next: not null } => "CA rotation, step 1 of 2: waiting for members and clients to trust the new CA.",
@@ -32,7 +32,7 @@ public sealed record AuthorityState(IssuedCertificate Current)
         _ => "",
     };
 
-    /// <summary>All that is trusted, in PEM.</summary>
+    /// <summary>All trusted CA certificates, in PEM.</summary>
     public string Bundle() => string.Join('\n', new[] { Current, Next, Previous }
         .OfType<IssuedCertificate>().Select(each => each.Certificate.Trim())) + "\n";
 }

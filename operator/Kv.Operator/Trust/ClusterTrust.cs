@@ -13,9 +13,9 @@ using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Trust;
 
-/// <summary>Keeps the Secrets with certificates: an authority that only the operator reads, and leaves that pods
-/// mount. Nodes read them anew when they change, so nothing is restarted. Secrets that users name are only
-/// read.</summary>
+/// <summary>Maintains the certificate Secrets: a CA that only the operator reads, and leaf certificates that pods
+/// mount. Members reload changed certificates without a restart. Secrets provided by users are never modified.
+/// </summary>
 public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) : IClusterTrust
 {
     private const string CertificateKey = "tls.crt";
@@ -23,22 +23,21 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
     private const string AuthorityKey = "ca.crt";
     private const string StepKey = "step-at";
 
-    /// <summary>How long Secrets that were found right are not read again, while anything at all is under
-    /// way.</summary>
+    /// <summary>How long validated Secrets are cached while the cluster is changing.</summary>
     private static readonly TimeSpan RecheckAfter = TimeSpan.FromSeconds(30);
 
-    /// <summary>And while all is as wanted: many clusters may be at rest, and each has several Secrets. One that is
-    /// gone is missed by pods that start, and another that members use by the operator itself; then it is not at rest.
-    /// </summary>
+    /// <summary>How long validated Secrets are cached for a stable cluster. This is long because there may be many
+    /// clusters, each with several Secrets. If a deleted or replaced Secret breaks pod starts or the operator's calls,
+    /// the cluster no longer counts as stable.</summary>
     private static readonly TimeSpan RecheckAtRestAfter = TimeSpan.FromMinutes(10);
 
     private readonly ManagedCertificates _certManager = new(client);
     private readonly ConcurrentDictionary<string, Checked> _checked = new();
 
-    /// <summary>Between the steps of a change of authority.</summary>
+    /// <summary>The delay between the steps of a CA rotation.</summary>
     public TimeSpan Settling { get; init; } = AuthorityPlan.DefaultSettling;
 
-    // Steps are not taken later than half of their time.
+    // Recheck often enough that a rotation step is late by at most half its delay.
     private TimeSpan Recheck => Settling / 2 < RecheckAfter ? Settling / 2 : RecheckAfter;
 
     public async Task<ClusterCertificates> PrepareAsync(ClusterLayout layout, bool mayChange, CancellationToken stop)
@@ -47,7 +46,7 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         if (tls is null)
             return ClusterCertificates.None;
 
-        // Generation and annotation: what may ask for other certificates.
+        // A new generation or rotation annotation may require new certificates, so it invalidates the cache.
         string asked = $"{layout.Cluster.Generation()} {layout.Cluster.GetAnnotation(Names.RotateAuthority)}";
         bool isResting = layout.Cluster.Status?.Phase == "Running";
         if (_checked.TryGetValue(layout.Uid, out Checked? known) && known.Asked == asked &&
@@ -69,7 +68,7 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         return kept;
     }
 
-    /// <returns>What there is, and whether no change of authority or addresses is expected.</returns>
+    /// <returns>The certificates, and whether the CA and the addresses are expected to stay unchanged.</returns>
     private async Task<(ClusterCertificates Kept, bool IsSteady)> KeepAsync(
         ClusterLayout layout, TlsSpec tls, bool mayChange, CancellationToken stop)
     {
@@ -101,7 +100,8 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
             authority is null or { IsSteady: true } && addresses.AreFinal);
     }
 
-    /// <summary>What members show to clients, and what clients show if the operator issues it.</summary>
+    /// <summary>Returns the Secrets with the members' server certificate and, if the operator issues one, the client
+    /// certificate.</summary>
     private async Task<(V1Secret? Member, V1Secret? User)> ForClientsAsync(
         ClusterLayout layout,
         ServiceAddresses addresses,
@@ -147,13 +147,13 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         return isRequired ? RequireKeys(secret, name) : secret;
     }
 
-    /// <exception cref="ObstacleException">Nobody could connect with what the Secret has.</exception>
+    /// <exception cref="ObstacleException">The Secret's contents are unusable for TLS.</exception>
     private static DateTimeOffset? EndOf(V1Secret? leaf)
     {
         if (leaf is null)
             return null;
 
-        // Each would be found out only by whoever connects, and be told as members that do not answer.
+        // Without these checks, a bad Secret would show up only as unresponsive members.
         var certificate = new IssuedCertificate(Text(leaf, CertificateKey), Text(leaf, PrivateKey));
         string? empty =
             new[] { CertificateKey, AuthorityKey }.FirstOrDefault(key => !HasCertificate(leaf, key));
@@ -219,7 +219,7 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
 
         IssuedCertificate Make() => IssuedCertificate.MakeAuthority(
             $"{layout.Namespace}/{layout.Name} {Serial()}", clock.GetUtcNow(), AuthorityPlan.AuthorityLife);
-        // A value that has not been dealt with yet asks for a new authority.
+        // An annotation value that has not been handled yet requests a CA rotation.
         string asked = layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "";
         if (secret is null)
         {
@@ -242,8 +242,8 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         return next;
     }
 
-    /// <summary>Whether all Secrets that the authority issues are as its state says. They are written whole, so the
-    /// bundle in them tells who issued the rest.</summary>
+    /// <summary>Whether all Secrets issued by the CA match its state. Secrets are written atomically, so comparing
+    /// their CA bundle is enough.</summary>
     private async Task<bool> IsKnownAsync(ClusterLayout layout, AuthorityState state, CancellationToken stop)
     {
         string[] names =
@@ -265,7 +265,8 @@ public sealed class ClusterTrust(IKubernetesClient client, TimeProvider clock) :
         return true;
     }
 
-    /// <summary>A Secret with a certificate, issued if it is ours to issue; null if there is none yet.</summary>
+    /// <summary>Returns a leaf certificate's Secret, issuing it if the operator is the issuer; null if it does not
+    /// exist yet.</summary>
     private async Task<V1Secret?> LeafAsync(
         ClusterLayout layout,
         string name,

@@ -10,14 +10,14 @@ public sealed record IssuedCertificate(string Certificate, string Key)
     private const string ServerAuth = "1.3.6.1.5.5.7.3.1";
     private const string ClientAuth = "1.3.6.1.5.5.7.3.2";
 
-    /// <summary>Clocks differ.</summary>
+    /// <summary>Allows for clock skew.</summary>
     private static readonly TimeSpan Backdating = TimeSpan.FromMinutes(5);
 
     public DateTimeOffset NotBefore => Read(certificate => certificate.NotBefore);
 
     public DateTimeOffset NotAfter => Read(certificate => certificate.NotAfter);
 
-    /// <summary>Whether both can be read, and belong to each other.</summary>
+    /// <summary>Whether the certificate and key are valid PEM and match each other.</summary>
     public bool IsPair
     {
         get
@@ -34,7 +34,7 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         }
     }
 
-    /// <summary>An authority of its own.</summary>
+    /// <summary>Creates a self-signed CA.</summary>
     public static IssuedCertificate MakeAuthority(string name, DateTimeOffset now, TimeSpan life)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -48,8 +48,8 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         return new IssuedCertificate(made.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
     }
 
-    /// <summary>A certificate for servers and clients, issued by this authority.</summary>
-    /// <param name="names">Host names and addresses that it is for.</param>
+    /// <summary>Issues a certificate for server and client authentication from this CA.</summary>
+    /// <param name="names">The subject alternative names: host names and IP addresses.</param>
     public IssuedCertificate Issue(
         string subject, IEnumerable<string> names, DateTimeOffset now, TimeSpan life, byte[] serial)
     {
@@ -69,7 +69,7 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         return new IssuedCertificate(made.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
     }
 
-    /// <summary>Whether this was issued by that authority, and is for these names.</summary>
+    /// <summary>Whether this certificate was issued by the given CA for the given names.</summary>
     public bool IsBy(IssuedCertificate authority, IEnumerable<string> names)
     {
         using var own = X509Certificate2.CreateFromPem(Certificate);

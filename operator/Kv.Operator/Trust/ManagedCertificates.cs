@@ -7,16 +7,16 @@ using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Trust;
 
-/// <summary>Has certificates issued by cert-manager: the operator writes Certificate objects, and reads the Secrets
-/// that come of them as it reads those of users. Renewing is cert-manager's business.</summary>
+/// <summary>Requests certificates from cert-manager. The operator writes Certificate objects and reads the resulting
+/// Secrets like user-provided ones. cert-manager handles renewal.</summary>
 internal sealed class ManagedCertificates(IKubernetesClient client)
 {
     private static readonly string[] Usages = ["digital signature", "server auth", "client auth"];
 
-    /// <summary>Asks for a certificate, or sees to it that what is asked for is as wanted.</summary>
-    /// <param name="secret">The name of the Secret, and of the Certificate.</param>
-    /// <exception cref="ObstacleException">There is no cert-manager, or a Certificate of that name is not ours.
-    /// </exception>
+    /// <summary>Creates or updates a Certificate.</summary>
+    /// <param name="secret">The name of both the Secret and the Certificate.</param>
+    /// <exception cref="ObstacleException">cert-manager is not installed, or a Certificate with that name has another
+    /// owner.</exception>
     public async Task AskAsync(
         ClusterLayout layout,
         string secret,
@@ -46,7 +46,7 @@ internal sealed class ManagedCertificates(IKubernetesClient client)
         }
     }
 
-    /// <summary>Why there is no Secret yet, in the words of cert-manager.</summary>
+    /// <summary>cert-manager's explanation of why the Secret does not exist yet.</summary>
     public async Task<string> WhyNotAsync(ClusterLayout layout, string secret, CancellationToken stop)
     {
         V1Certificate? asked = await client.GetAsync<V1Certificate>(secret, layout.Namespace, stop);

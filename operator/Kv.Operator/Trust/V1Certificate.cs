@@ -4,7 +4,7 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Trust;
 
-/// <summary>What cert-manager is asked for; as much of its type as the operator writes and reads.</summary>
+/// <summary>cert-manager's Certificate resource, with only the fields that the operator uses.</summary>
 [KubernetesEntity(Group = "cert-manager.io", ApiVersion = "v1", Kind = "Certificate", PluralName = "certificates")]
 public sealed class V1Certificate : CustomKubernetesEntity<CertificateSpec, CertificateStatus>;
 

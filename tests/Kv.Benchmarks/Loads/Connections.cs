@@ -3,8 +3,7 @@ using Grpc.Net.Client;
 
 namespace Kv.Benchmarks.Loads;
 
-/// <summary>Connections to the server, and calls whose messages stay bytes: what is measured is the server, so the
-/// client does no more than it must.</summary>
+/// <summary>Connections to the server under test. Messages stay raw bytes to minimize client overhead.</summary>
 public sealed class Connections : IDisposable
 {
     private static readonly Marshaller<byte[]> Bytes = Marshallers.Create(static bytes => bytes, static bytes => bytes);
@@ -22,7 +21,7 @@ public sealed class Connections : IDisposable
     public static Method<byte[], byte[]> Method(string service, string name, MethodType type = MethodType.Unary) =>
         new(type, "etcdserverpb." + service, name, Bytes, Bytes);
 
-    /// <summary>The connection that the client of that number uses.</summary>
+    /// <summary>The connection for the client with the given index.</summary>
     public CallInvoker Of(int client) => _invokers[client % _invokers.Length];
 
     public void Dispose()

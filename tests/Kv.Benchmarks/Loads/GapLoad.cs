@@ -6,11 +6,11 @@ using Kv.Benchmarks.Measures;
 
 namespace Kv.Benchmarks.Loads;
 
-/// <summary>Puts without a pause from all clients, each given up after a moment and tried again: for how long nobody
-/// got an answer is how long the cluster was without a leader. The longest such gap is told as the maximum.</summary>
+/// <summary>Measures failover time. All clients send puts continuously, with a short timeout and retries. The longest
+/// gap without any response is the time without a leader, and is reported as the maximum latency.</summary>
 public sealed class GapLoad(LoadOptions options, Connections connections)
 {
-    // A put that a dying leader took is never answered; its client must be free again long before there is a new one.
+    // A put sent to a dying leader is never answered, so it must time out well before a new leader is elected.
     private static readonly TimeSpan PatienceOfOne = TimeSpan.FromMilliseconds(100);
     private static readonly Method<byte[], byte[]> Put = Connections.Method("KV", "Put");
 

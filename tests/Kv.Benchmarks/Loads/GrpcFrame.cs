@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Kv.Benchmarks.Loads;
 
-/// <summary>A message as it stands in the body of a gRPC call.
+/// <summary>Frames a message for the body of a gRPC call.
 /// <code>
 /// | 0 | length (4, big-endian) | message ... |
 /// </code></summary>

@@ -4,7 +4,8 @@ using Google.Protobuf;
 
 namespace Kv.Benchmarks.Loads;
 
-/// <summary>The keys of a run: numbers of fixed width behind a prefix. Values are random letters, made once.</summary>
+/// <summary>The keys of a run: a prefix followed by a fixed-width number. The value is random letters, generated once.
+/// </summary>
 public sealed class KeySpace(LoadOptions options)
 {
     private const string Prefix = "bench/";
@@ -15,14 +16,14 @@ public sealed class KeySpace(LoadOptions options)
 
     public ByteString Value => _value;
 
-    /// <summary>Where all keys lie.</summary>
+    /// <summary>The range that covers all keys.</summary>
     public static (ByteString Start, ByteString End) All =>
         (ByteString.CopyFromUtf8(Prefix), ByteString.CopyFromUtf8("bench0"));
 
     public ByteString Key(long number) =>
         ByteString.CopyFrom(Prefix + number.ToString(_format, CultureInfo.InvariantCulture), Encoding.ASCII);
 
-    /// <summary>The number of the next key: the one after the last, or any.</summary>
+    /// <summary>The next key number, sequential or random.</summary>
     public long Next(Random random) =>
         options.Sequential ? (Interlocked.Increment(ref _next) - 1) % options.Keys : random.Next(options.Keys);
 

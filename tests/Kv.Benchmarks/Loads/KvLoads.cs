@@ -5,7 +5,7 @@ using Kv.Benchmarks.Measures;
 
 namespace Kv.Benchmarks.Loads;
 
-/// <summary>Loads of the KV service.</summary>
+/// <summary>Workloads for the KV service.</summary>
 public sealed class KvLoads(LoadOptions options, Connections connections)
 {
     private const int SpreadBits = 10;
@@ -19,14 +19,14 @@ public sealed class KvLoads(LoadOptions options, Connections connections)
 
     public Task<RunResult> PutAsync() => new LoadRun(options).RunAsync("put", PutOneAsync);
 
-    /// <summary>Ranges of one key, or of many; the run must have keys to find.</summary>
+    /// <summary>Reads single keys or ranges. The keys must have been written beforehand.</summary>
     public async Task<RunResult> RangeAsync()
     {
         RunResult result = await new LoadRun(options).RunAsync("range", RangeOneAsync);
         return result with { Items = options.Span > 1 ? result.Latencies.Count * options.Span : null };
     }
 
-    /// <summary>Transactions of as many puts as the span tells.</summary>
+    /// <summary>Sends transactions with Span puts each.</summary>
     public async Task<RunResult> TxnAsync()
     {
         RunResult result = await new LoadRun(options).RunAsync("txn", TxnOneAsync);
@@ -51,7 +51,7 @@ public sealed class KvLoads(LoadOptions options, Connections connections)
 
     private Task RangeOneAsync(int client, Random random)
     {
-        // A range of many begins where so many follow.
+        // A multi-key range starts early enough to contain Span keys.
         long key = options.Span > 1 ? random.Next(Math.Max(1, options.Keys - options.Span)) : _keys.Next(random);
         return CallAsync(Range, client, RangeMessage(options, _keys, key));
     }
@@ -61,7 +61,7 @@ public sealed class KvLoads(LoadOptions options, Connections connections)
         var txn = new TxnRequest();
         for (int index = 0; index < options.Span; index++)
         {
-            // Keys of one transaction must differ; a random one is followed by its neighbours.
+            // Keys within a transaction must be distinct, so each random key is offset by its index.
             long key = options.Sequential || index == 0 ? _keys.Next(random) : (random.Next() << SpreadBits) + index;
             var put = new PutRequest { Key = _keys.Key(key % options.Keys), Value = _keys.Value };
             txn.Success.Add(new RequestOp { RequestPut = put });

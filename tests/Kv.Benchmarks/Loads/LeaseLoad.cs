@@ -5,7 +5,7 @@ using Kv.Benchmarks.Measures;
 
 namespace Kv.Benchmarks.Loads;
 
-/// <summary>Leases that are kept alive, each on a stream of its client.</summary>
+/// <summary>A lease keep-alive workload. Each client renews leases on its own stream.</summary>
 public sealed class LeaseLoad(LoadOptions options, Connections connections)
 {
     private const long TtlSeconds = 600;

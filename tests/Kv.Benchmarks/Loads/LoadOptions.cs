@@ -1,13 +1,13 @@
 namespace Kv.Benchmarks.Loads;
 
-/// <summary>How a load is made. A run ends with its total or its time, whichever comes first.</summary>
+/// <summary>Workload options. A run ends when it reaches Total requests or Duration, whichever comes first.</summary>
 public sealed record LoadOptions
 {
     public required IReadOnlyList<string> Endpoints { get; init; }
 
     public required int Connections { get; init; }
 
-    /// <summary>Requests under way at any time, over all connections.</summary>
+    /// <summary>The number of concurrent requests across all connections.</summary>
     public required int Clients { get; init; }
 
     public required int KeyBytes { get; init; }
@@ -23,25 +23,25 @@ public sealed record LoadOptions
 
     public required TimeSpan Duration { get; init; }
 
-    /// <summary>Of that time the beginning, in which requests are sent and not counted.</summary>
+    /// <summary>The initial part of the duration, in which requests are sent but not measured.</summary>
     public TimeSpan Warmup { get; init; }
 
-    /// <summary>Requests per second; 0 for as many as go.</summary>
+    /// <summary>Requests per second; 0 means unlimited.</summary>
     public required double Rate { get; init; }
 
     public required int Seed { get; init; }
 
-    /// <summary>The server's process, to tell what it used; 0 if it is elsewhere.</summary>
+    /// <summary>The server's process ID, for reporting CPU and memory use. 0 if the server is remote.</summary>
     public required int Process { get; init; }
 
     /// <summary>Whether reads may be answered without asking the leader.</summary>
     public bool Serializable { get; init; }
 
-    /// <summary>Keys of one range or operations of one transaction.</summary>
+    /// <summary>The number of keys per range, or of operations per transaction.</summary>
     public int Span { get; init; } = 1;
 
     public int ReadPercent { get; init; }
 
-    /// <summary>Watchers, or leases.</summary>
+    /// <summary>The number of watchers, or of leases in the lease workload.</summary>
     public int Watchers { get; init; }
 }

@@ -4,16 +4,16 @@ using Kv.Benchmarks.Measures;
 
 namespace Kv.Benchmarks.Loads;
 
-/// <summary>Sends requests from a number of clients until the total or the time is reached. With a rate, requests are
-/// due at fixed moments and are measured from then: a server that stalls is charged for those that had to
-/// wait.</summary>
+/// <summary>Sends requests from concurrent clients until the total or the duration is reached. At a fixed rate, latency
+/// is measured from each request's scheduled time, so it includes any delay caused by a stalled server.</summary>
 public sealed class LoadRun(LoadOptions options)
 {
     private readonly ClientTally[] _tallies = [.. Enumerable.Range(0, options.Clients).Select(_ => new ClientTally())];
     private long _started;
     private long _clock;
 
-    /// <summary>Runs one kind of request; <paramref name="request"/> makes it for the client of that number.</summary>
+    /// <summary>Runs one workload. <paramref name="request"/> sends one request for the client with the given index.
+    /// </summary>
     public async Task<RunResult> RunAsync(string what, Func<int, Random, Task> request)
     {
         ServerUsage? before = Usage();
@@ -38,7 +38,7 @@ public sealed class LoadRun(LoadOptions options)
 
     private async Task RunClientAsync(int client, Func<int, Random, Task> request, CancellationToken stop)
     {
-        // The first steps of all clients must not be made by one thread, one after the other.
+        // Yield so that the clients start in parallel instead of one by one on the calling thread.
         await Task.Yield();
         var random = new Random(HashCode.Combine(options.Seed, client));
         ClientTally tally = _tallies[client];
@@ -75,7 +75,7 @@ public sealed class LoadRun(LoadOptions options)
         return _clock + (long)(number / options.Rate * Stopwatch.Frequency);
     }
 
-    // Waits for the moment at which the request of that number is due; false if the run ends before.
+    // Waits until the request's scheduled time. Returns false if the run ends first.
     private async Task<bool> IsDueAsync(long number, CancellationToken stop)
     {
         if (options.Rate == 0)

@@ -4,7 +4,7 @@ using Kv.Grpc;
 
 namespace Kv.Benchmarks.Loads;
 
-/// <summary>A collector that takes all and keeps nothing: what an export costs is seen at who exports.</summary>
+/// <summary>An OTLP collector that discards everything, for measuring the cost of exporting.</summary>
 internal static class OtlpSink
 {
     private static readonly string[] Methods =

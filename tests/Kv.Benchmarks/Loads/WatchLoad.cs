@@ -7,8 +7,8 @@ using Kv.Benchmarks.Measures;
 
 namespace Kv.Benchmarks.Loads;
 
-/// <summary>Watchers of all keys of the run while puts come at a rate. A value begins with the moment at which its put
-/// was due, so each watcher knows how late its events are.</summary>
+/// <summary>Measures watch latency while puts arrive at a fixed rate. Every watcher watches all keys. Each value starts
+/// with a timestamp of its put, from which the watcher computes the delay.</summary>
 public sealed class WatchLoad(LoadOptions options, Connections connections)
 {
     private const int StampBytes = sizeof(long);
@@ -53,7 +53,7 @@ public sealed class WatchLoad(LoadOptions options, Connections connections)
         Interlocked.Increment(ref _puts);
     }
 
-    // The last events are still under way when the last put is answered.
+    // Waits for the events that are still in flight after the last put returns.
     private async Task SettleAsync(Watcher[] watchers)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));

@@ -2,13 +2,13 @@ using System.Numerics;
 
 namespace Kv.Benchmarks.Measures;
 
-/// <summary>Counts durations in buckets whose width grows with them, so that any percentile is exact to about 1.6 % in
+/// <summary>A latency histogram whose buckets widen with the value. Percentiles are accurate to about 1.6 %, in
 /// constant memory.
 /// <code>
 /// nanoseconds   0 .. 63   one bucket each
-///              64 .. 127  32 buckets of 2, then 32 of 4, of 8, ...
+///              64 .. 127  32 buckets of width 2; then 32 of width 4, 32 of width 8, ...
 /// </code>
-/// One writer; <see cref="Add(LatencyHistogram)"/> brings several together.</summary>
+/// Not thread-safe: use one per writer and merge them with <see cref="Add(LatencyHistogram)"/>.</summary>
 public sealed class LatencyHistogram
 {
     private const int LinearBits = 6;
@@ -38,7 +38,7 @@ public sealed class LatencyHistogram
         Max = Max > other.Max ? Max : other.Max;
     }
 
-    /// <summary>The duration that this share (0 to 1) of all did not exceed.</summary>
+    /// <summary>The latency at the given quantile (0 to 1).</summary>
     public TimeSpan Percentile(double share)
     {
         long rank = (long)Math.Ceiling(share * Count);

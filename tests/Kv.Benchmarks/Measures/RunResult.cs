@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Kv.Benchmarks.Measures;
 
-/// <summary>What came of a run, in the form "name value" that both people and scripts read.</summary>
+/// <summary>The result of a run, printed as "name value" pairs for both people and scripts.</summary>
 public sealed record RunResult(string What, TimeSpan Elapsed, LatencyHistogram Latencies, long Errors)
 {
-    /// <summary>What is counted, if it is not requests: keys, events.</summary>
+    /// <summary>The number of keys or events, for workloads that count those instead of requests.</summary>
     public long? Items { get; init; }
 
     public string? FirstError { get; init; }

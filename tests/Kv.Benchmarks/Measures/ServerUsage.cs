@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace Kv.Benchmarks.Measures;
 
-/// <summary>What a process of this machine has used, from /proc.</summary>
+/// <summary>The CPU and memory use of a local process, read from /proc.</summary>
 public sealed record ServerUsage(TimeSpan Cpu, long RssBytes, long PeakRssBytes)
 {
-    // User and system time of the process with all its threads are the 14th and 15th field of stat, in ticks of which
-    // Linux has 100 a second on every machine.
+    // Fields 14 and 15 of /proc/PID/stat are the user and system time of all threads. Linux reports them in ticks of
+    // 1/100 s.
     private const int UserTimeAfterName = 11;
     private const int TicksPerSecond = 100;
     private const int KiB = 1024;
@@ -15,7 +15,7 @@ public sealed record ServerUsage(TimeSpan Cpu, long RssBytes, long PeakRssBytes)
     {
         string stat = File.ReadAllText($"/proc/{process}/stat");
 
-        // The name may hold spaces and parentheses, so fields are counted from its last one.
+        // The process name may contain spaces and parentheses, so count fields from the last ')'.
         string[] fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
         long ticks = Number(fields[UserTimeAfterName]) + Number(fields[UserTimeAfterName + 1]);
         string[] status = File.ReadAllLines($"/proc/{process}/status");

@@ -11,8 +11,8 @@ using Request = Kv.Testing.Linearizability.Request;
 
 namespace Kv.Interop.Tests.Chaos;
 
-/// <summary>Three members of ours, each behind a proxy, under the load of clients whose history is judged in the
-/// end.</summary>
+/// <summary>Three kv-node members, each behind a fault proxy, under client load. The clients' history is checked for
+/// linearizability at the end.</summary>
 internal sealed class ChaosCluster : IAsyncDisposable
 {
     private const int Clients = 4;
@@ -57,7 +57,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     public static IEnumerable<string> Others(string name) => Names.Where(other => other != name);
 
-    /// <summary>Waits until the member has all that another has by now.</summary>
+    /// <summary>Waits until the member reaches another member's current revision.</summary>
     public async Task MustCatchUpAsync(string name)
     {
         long wanted = (await Members.StatusAsync(Others(name).First())).Header.Revision;
@@ -75,7 +75,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         while (status.Header.Revision < wanted || status.Leader == 0);
     }
 
-    /// <summary>Ends the load, and judges what the clients saw.</summary>
+    /// <summary>Stops the load and checks the clients' history.</summary>
     public async Task<int> MustBeLinearizableAsync()
     {
         foreach (HistoryClient client in _clients)
@@ -101,7 +101,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
             await proxy.DisposeAsync();
     }
 
-    // What became of requests without an answer is told by the changes themselves, from the first on.
+    // Watch from the first revision to learn the outcome of requests that got no response.
     private async Task LookBackAsync(NodeProcess member)
     {
         long last = (await Members.StatusAsync(member.Settings.Name)).Header.Revision;
@@ -128,7 +128,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         }
     }
 
-    // A member that starts again is where it was.
+    // A restarted member keeps its address and proxy.
     private NodeSettings PutBehindProxy(NodeSettings settings)
     {
         lock (_directories)
@@ -151,7 +151,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         }
     }
 
-    // A write of a history, too: it makes a revision.
+    // The probe creates a revision, so it must be recorded in the history too.
     private async Task<bool> TryPutAsync(ApiClient member)
     {
         string value = $"probe {Interlocked.Increment(ref _probes)}";

@@ -1,8 +1,8 @@
 namespace Kv.Interop.Tests.Chaos;
 
-/// <summary>Something that goes wrong with one member, and how it ends.</summary>
-/// <param name="OfLeader">Whether it befalls the leader, or one of the others.</param>
-/// <param name="OutageMax">For how long no write may be acknowledged.</param>
+/// <summary>A fault injected into one member, and how to heal it.</summary>
+/// <param name="OfLeader">Whether it targets the leader or a follower.</param>
+/// <param name="OutageMax">The longest allowed period without an acknowledged write.</param>
 internal sealed record ChaosFault(
     string Name,
     bool OfLeader,
@@ -10,19 +10,19 @@ internal sealed record ChaosFault(
     Func<ChaosCluster, string, Task> Begin,
     Func<ChaosCluster, string, Task> End)
 {
-    // The members' own setting, the default.
+    // The members' election timeout (the default).
     public static readonly TimeSpan Election = TimeSpan.FromSeconds(1);
 
-    // What the client needs beside the two timeouts, which asks ten times a second, and the vote itself on a machine of
-    // two processors that does all of this at once.
+    // Added to the two election timeouts. Covers the client's 100 ms interval and the vote itself on a busy two-core
+    // machine.
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(0.5);
 
     private static readonly TimeSpan Failover = (2 * Election) + Margin;
 
-    // A fault of a follower, or a slow link, is to cost nothing but a repetition.
+    // A follower fault or a slow link should cost at most a retry.
     private static readonly TimeSpan NoOutage = TimeSpan.FromSeconds(1.5);
 
-    /// <summary>Whether it is to cost one election and no more.</summary>
+    /// <summary>Whether the fault should cost exactly one election.</summary>
     public bool CostsAnElection => OutageMax == Failover;
 
     public static IEnumerable<ChaosFault> All
@@ -40,7 +40,7 @@ internal sealed record ChaosFault(
 
             yield return new("leader mute", true, Failover, Net((faults, name) => faults.Mute(name)), Heal);
 
-            // It has to find out first that nobody answers it, which takes it up to two timeouts.
+            // The leader first needs up to two election timeouts to notice that it gets no responses.
             yield return new(
                 "leader deaf", true, Failover + (2 * Election), Net((faults, name) => faults.Deafen(name)), Heal);
             yield return new(

@@ -3,13 +3,13 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Chaos;
 
-/// <summary>What goes wrong between and with processes, one thing after the other while clients write and read: each
-/// time writes go on soon, and the member comes back; and in the end nothing that any client saw contradicts what
-/// another did.</summary>
+/// <summary>Injects network and process faults one after another under client load. After each fault, writes must
+/// resume quickly and the member must catch up. The whole history must be linearizable.</summary>
 [Collection(MeasuredCollection.Name)]
 public sealed class ChaosTests(ITestOutputHelper output)
 {
-    // What the way through proxies and the clients' part of it take beside two timeouts; see ChaosFault for one alone.
+    // Proxy and client overhead allowed in the median failover, on top of two election timeouts. ChaosFault has the
+    // limit for a single failover.
     private static readonly TimeSpan MedianMargin = TimeSpan.FromMilliseconds(300);
 
     private static readonly TimeSpan FaultTime = TimeSpan.FromSeconds(2);
@@ -47,7 +47,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         await fault.Begin(chaos, victim);
         await chaos.Pulse.GoesOnAsync();
 
-        // How long the fault lasts is part of it.
+        // This delay is the duration of the fault.
         await Task.Delay(FaultTime, TestContext.Current.CancellationToken);
         await fault.End(chaos, victim);
         await chaos.MustCatchUpAsync(victim);

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 
 namespace Kv.Interop.Tests.Chaos;
 
-/// <summary>Stands before one member, where the others are told to find it, and passes on what they say to each other,
-/// as well as the network of the moment lets it.</summary>
+/// <summary>Listens on a member's advertised peer address and forwards its traffic, applying the current network
+/// faults.</summary>
 public sealed class FaultProxy : IAsyncDisposable
 {
     private readonly TcpListener _listener;
@@ -17,8 +17,8 @@ public sealed class FaultProxy : IAsyncDisposable
     private readonly ConcurrentDictionary<Task, bool> _connections = new();
     private readonly Task _accepting;
 
-    /// <param name="name">Of the member.</param>
-    /// <param name="whoDials">Names the member that a connection comes from.</param>
+    /// <param name="name">The member's name.</param>
+    /// <param name="whoDials">Identifies the member that opened a connection.</param>
     public FaultProxy(
         string name, string address, string target, Faults faults, Func<Socket, string?> whoDials)
     {
@@ -77,13 +77,13 @@ public sealed class FaultProxy : IAsyncDisposable
                     new Pump(dialled, answering, asked, _stop.Token).RunAsync(),
                     new Pump(answering, dialled, answered, _stop.Token).RunAsync());
 
-                // Half open is a connection whose one end is never told that the other is gone.
+                // Simulate a half-open connection: keep one end open after the other has closed.
                 if (asked.IsBroken || answered.IsBroken)
                     await Task.Delay(Timeout.InfiniteTimeSpan, _stop.Token);
             }
             catch (Exception end) when (end is OperationCanceledException or SocketException)
             {
-                // One of the two is gone, or the test is over.
+                // One end closed, or the test is over.
             }
         }
     }

@@ -2,21 +2,21 @@ using System.Collections.Concurrent;
 
 namespace Kv.Interop.Tests.Chaos;
 
-/// <summary>The network between members, by their names, and what is wrong with it.</summary>
+/// <summary>The current network faults between members, keyed by member name.</summary>
 public sealed class Faults(IReadOnlyList<string> names)
 {
     private readonly ConcurrentDictionary<(string From, string To), Flow> _flows = new();
 
     public Flow Between(string from, string to) => _flows.GetOrAdd((from, to), static _ => new Flow());
 
-    /// <summary>Nothing that the member sends arrives.</summary>
+    /// <summary>Blocks the member's outgoing traffic.</summary>
     public void Mute(string name)
     {
         foreach (string other in Others(name))
             Between(name, other).Stall();
     }
 
-    /// <summary>Nothing arrives at the member.</summary>
+    /// <summary>Blocks the member's incoming traffic.</summary>
     public void Deafen(string name)
     {
         foreach (string other in Others(name))
@@ -29,7 +29,7 @@ public sealed class Faults(IReadOnlyList<string> names)
         Deafen(name);
     }
 
-    /// <summary>All connections of the member lose their other ends, without a word.</summary>
+    /// <summary>Closes the remote end of all the member's connections without notifying the member.</summary>
     public void HalfOpen(string name)
     {
         foreach (string other in Others(name))

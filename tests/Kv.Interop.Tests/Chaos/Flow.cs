@@ -1,6 +1,7 @@
 namespace Kv.Interop.Tests.Chaos;
 
-/// <summary>What one member sends to another, on all connections between the two, whoever dialled them.</summary>
+/// <summary>The traffic from one member to another, over all connections between them, regardless of which side opened
+/// them.</summary>
 public sealed class Flow
 {
     private readonly Lock _gate = new();
@@ -9,13 +10,13 @@ public sealed class Flow
     private bool _isBroken;
     private long _freeAt;
 
-    /// <summary>How long every byte is on its way.</summary>
+    /// <summary>The one-way latency.</summary>
     public TimeSpan Delay { get; private set; }
 
-    /// <summary>Bytes a second; 0 for any number.</summary>
+    /// <summary>Bytes per second; 0 for unlimited.</summary>
     public int Rate { get; private set; }
 
-    /// <summary>Whether what is sent gets lost with its connection, of which the sender is not told.</summary>
+    /// <summary>Whether connections are half open, so that data is lost without the sender noticing.</summary>
     public bool IsBroken
     {
         get
@@ -25,18 +26,17 @@ public sealed class Flow
         }
     }
 
-    /// <summary>Nothing arrives any more until it is healed, as if every packet was dropped.</summary>
+    /// <summary>Blocks all traffic until healed, as if every packet were dropped.</summary>
     public void Stall() => Change(() => _isStalled = true);
 
-    /// <summary>The receiver's ends of all connections are gone, and the sender's stay open: each is half
-    /// open.</summary>
+    /// <summary>Makes all connections half open: closes the receiver's end and keeps the sender's open.</summary>
     public void Break() => Change(() => _isBroken = true);
 
     public void Slow(TimeSpan delay, int rate) => Change(() => (Delay, Rate) = (delay, rate));
 
     public void Heal() => Change(() => (_isStalled, _isBroken, Delay, Rate) = (false, false, TimeSpan.Zero, 0));
 
-    /// <summary>Returns when nothing keeps bytes from arriving, or <see cref="IsBroken"/>.</summary>
+    /// <summary>Waits until the flow is no longer stalled, or <see cref="IsBroken"/> is true.</summary>
     public async ValueTask UntilOpenAsync(CancellationToken stop)
     {
         while (true)
@@ -53,7 +53,7 @@ public sealed class Flow
         }
     }
 
-    /// <summary>Returns when that many bytes may have passed.</summary>
+    /// <summary>Waits until the rate limit allows this many bytes.</summary>
     public async ValueTask PassAsync(int bytes, CancellationToken stop)
     {
         TimeSpan wait;

@@ -6,13 +6,13 @@ using Request = Kv.Testing.Linearizability.Request;
 
 namespace Kv.Interop.Tests.Chaos;
 
-/// <summary>A client that asks for one thing after the other, of whichever member answers, and notes what it asked and
-/// was answered. What failed may have happened all the same, and is noted as that.</summary>
+/// <summary>A client that sends sequential requests to any responsive member and records them with their responses. A
+/// failed request is recorded as possibly applied.</summary>
 internal sealed class HistoryClient : IAsyncDisposable
 {
     private const int Keys = 8;
 
-    // Longer than a member keeps anybody waiting: of what it was asked, most is answered in the end.
+    // Longer than the members' own request timeout, so that most requests get a response.
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(8);
 
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(15);
@@ -35,7 +35,7 @@ internal sealed class HistoryClient : IAsyncDisposable
         _running = Task.Run(RunAsync);
     }
 
-    /// <summary>Returns when all that was asked is answered, or given up.</summary>
+    /// <summary>Returns when all requests have completed or timed out.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();

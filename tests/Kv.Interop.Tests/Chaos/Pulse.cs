@@ -3,8 +3,8 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Chaos;
 
-/// <summary>A client that knows all members and writes through each of them all the time: how long it had to wait at
-/// worst until any of them acknowledged a write is for how long the cluster took none.</summary>
+/// <summary>Measures write outages. It writes continuously through every member; the longest gap between
+/// acknowledgements is the outage.</summary>
 internal sealed class Pulse
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
@@ -28,7 +28,7 @@ internal sealed class Pulse
         _running = Task.Run(RunAsync);
     }
 
-    /// <summary>Between two acknowledgements, since it was last taken.</summary>
+    /// <summary>Returns the longest gap between acknowledgements since the last call.</summary>
     public TimeSpan TakeLongestPause()
     {
         lock (_gate)
@@ -39,7 +39,7 @@ internal sealed class Pulse
         }
     }
 
-    /// <summary>Returns when a write that began after now is acknowledged.</summary>
+    /// <summary>Waits until a write started after this call is acknowledged.</summary>
     public async Task GoesOnAsync()
     {
         long start = Stopwatch.GetTimestamp();
@@ -52,7 +52,7 @@ internal sealed class Pulse
         }
     }
 
-    /// <summary>Returns when all that was asked is answered, or given up.</summary>
+    /// <summary>Returns when all requests have completed or timed out.</summary>
     public async Task StopAsync()
     {
         _isOver = true;

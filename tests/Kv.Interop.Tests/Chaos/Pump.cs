@@ -3,8 +3,8 @@ using System.Threading.Channels;
 
 namespace Kv.Interop.Tests.Chaos;
 
-/// <summary>One direction of a connection. What is read waits in a queue until its time has come, so that a delay does
-/// not cost throughput.</summary>
+/// <summary>Forwards one direction of a connection. Data is queued until it is due, so that added latency does not
+/// reduce throughput.</summary>
 internal sealed class Pump(Socket source, Socket target, Flow flow, CancellationToken stop)
 {
     private const int PieceBytes = 16 * 1024;
@@ -13,7 +13,7 @@ internal sealed class Pump(Socket source, Socket target, Flow flow, Cancellation
     private readonly Channel<(byte[] Piece, long Due)> _onTheWay =
         Channel.CreateBounded<(byte[] Piece, long Due)>(PiecesMax);
 
-    /// <summary>Returns when one of the two ends is gone.</summary>
+    /// <summary>Returns when either end closes.</summary>
     public async Task RunAsync()
     {
         try
@@ -24,7 +24,7 @@ internal sealed class Pump(Socket source, Socket target, Flow flow, Cancellation
         }
         catch (Exception end) when (end is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // As intended.
+            // Expected when the connection ends.
         }
     }
 
@@ -62,7 +62,7 @@ internal sealed class Pump(Socket source, Socket target, Flow flow, Cancellation
         }
     }
 
-    // The receiver's end is reset; the sender goes on talking to nobody, and is not told.
+    // Reset the receiver's end, and leave the sender's end open and unaware.
     private async Task BreakAsync()
     {
         target.LingerState = new LingerOption(enable: true, seconds: 0);

@@ -2,18 +2,17 @@ using System.Globalization;
 
 namespace Kv.Interop.Tests.Chaos;
 
-/// <summary>Finds out which member a connection comes from: the kernel says which socket is at its other end, and
-/// /proc which process holds that one. A member's process is known by its data directory, which stands in its command
-/// line.</summary>
+/// <summary>Identifies the member that opened a connection. It looks up the remote socket and its owning process in
+/// /proc, and recognizes the member by the data directory on its command line.</summary>
 public sealed class SocketOwner(IReadOnlyDictionary<string, string> directories)
 {
     private const int LocalColumn = 1;
     private const int RemoteColumn = 2;
     private const int InodeColumn = 9;
 
-    /// <summary>The name of the member; null if it is none of them, or gone.</summary>
-    /// <param name="localPort">Of the other end.</param>
-    /// <param name="remotePort">Of this end.</param>
+    /// <summary>The member's name; null if the process is not a member or has exited.</summary>
+    /// <param name="localPort">The connecting process's port.</param>
+    /// <param name="remotePort">The proxy's port.</param>
     public string? Find(int localPort, int remotePort)
     {
         if (FindInode(localPort, remotePort) is not { } inode)

@@ -11,8 +11,8 @@ public sealed class ClusterQuotaTests
 
     public static TheoryData<NodeProgram> Programs => [NodeProgram.Ours, NodeProgram.Etcd35];
 
-    /// <summary>The quota of each member counts, though all writes come in by another: else the disk of one that nobody
-    /// calls would fill up.</summary>
+    /// <summary>Each member must enforce its quota even if all writes arrive through another member. Otherwise its disk
+    /// would fill up.</summary>
     [Theory]
     [MemberData(nameof(Programs))]
     public async Task A_member_that_nobody_writes_to_says_that_it_is_full(NodeProgram program)

@@ -2,10 +2,10 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>Three members of ours, as processes.</summary>
+/// <summary>Tests a cluster of three kv-node processes.</summary>
 public sealed class ClusterTests
 {
-    // Two election timeouts of at most 2 s each, and what an attempt at a dead member costs.
+    // Two election timeouts of at most 2 s each, plus one failed request to a dead member.
     private static readonly TimeSpan FailoverMax = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan LoadMax = TimeSpan.FromSeconds(60);
 

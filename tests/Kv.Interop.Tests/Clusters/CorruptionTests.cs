@@ -5,8 +5,8 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>A member whose page file was changed while it was down: a value is another one in a row that reads well, so
-/// only comparing with the other members can tell.</summary>
+/// <summary>Changes a value in a stopped member's database file. The record stays well-formed, so only a comparison
+/// with other members detects the corruption.</summary>
 public sealed class CorruptionTests
 {
     private const string True = "the value that was acknowledged";
@@ -14,14 +14,14 @@ public sealed class CorruptionTests
 
     private static readonly AlarmRequest GetAlarms = new() { Action = AlarmRequest.Types.AlarmAction.Get };
 
-    /// <summary>Programs and flags; ours needs none.</summary>
+    /// <summary>The members' programs and extra flags. kv-node needs no flag for this check.</summary>
     public static TheoryData<string, string> Starting => new()
     {
         { "ours ours ours", "" },
         { "etcd etcd ours", "" },
     };
 
-    /// <summary>Programs, and who leads.</summary>
+    /// <summary>The members' programs, and the leader.</summary>
     public static TheoryData<string, string> Running => new()
     {
         { "ours ours ours", "m1" },
@@ -73,7 +73,7 @@ public sealed class CorruptionTests
         string told = cluster.Nodes[leader].Output;
         AlarmMember alarm = Assert.Single(alarms.Alarms);
 
-        // An etcd of 3.5 does not say who; later ones, and ours, go by the majority.
+        // etcd 3.5 does not identify the corrupt member. Later versions and kv-node identify it by majority.
         bool leadsOurs = cluster.Nodes[leader].Program.IsOurs;
         ulong named = leadsOurs ? wrong : 0;
         Assert.True(alarm.MemberID == named && alarm.Alarm == AlarmType.Corrupt, $"{alarm} for {wrong:x}\n{told}");
@@ -85,7 +85,7 @@ public sealed class CorruptionTests
         Assert.Equal("etcdserver: corrupt cluster", refused.Detail);
     }
 
-    /// <summary>All check all the time, while the store changes.</summary>
+    /// <summary>All members run corruption checks continuously during writes.</summary>
     [Theory]
     [InlineData("ours ours ours")]
     [InlineData("ours etcd etcd")]
@@ -124,7 +124,7 @@ public sealed class CorruptionTests
     {
         await PutAsync(cluster, "m1", "a", True);
         await cluster.MustAgreeAsync();
-        await cluster.AskAsync<HashResponse>("m3", "Maintenance/Hash", new HashRequest()); // commits what is applied
+        await cluster.AskAsync<HashResponse>("m3", "Maintenance/Hash", new HashRequest()); // flushes applied entries
         await cluster.StopAsync("m3");
         cluster.ChangeOnDisk("m3", True, False);
     }

@@ -4,7 +4,7 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>A cluster goes back to an older version, member by member.</summary>
+/// <summary>Downgrades a cluster one member at a time.</summary>
 public sealed class DowngradeTests
 {
     private const string Target = "3.4.0";
@@ -31,7 +31,7 @@ public sealed class DowngradeTests
 
         foreach (string name in (string[])["m1", "m2", "m3"])
         {
-            Assert.True(await AllAsync(cluster, Target)); // until the last one has come
+            Assert.True(await AllAsync(cluster, Target)); // active until the last member is downgraded
             await cluster.StopAsync(name);
             await cluster.RestartAsync(name, "--announced-version", "3.4.30");
             await cluster.UntilAsync("it is back", async () => (await cluster.StatusAsync(name)).Leader != 0);
@@ -46,7 +46,7 @@ public sealed class DowngradeTests
         await cluster.MustAgreeAsync();
     }
 
-    // What the downgrade under way leads to, as all members say.
+    // Whether all members report this downgrade target.
     private static async Task<bool> AllAsync(TestCluster cluster, string target)
     {
         foreach (string name in cluster.Nodes.Keys)

@@ -7,13 +7,13 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>Clusters with a history, whose files contradict each other about who is a member. A member that counts a
-/// different quorum acknowledges writes that are lost.</summary>
+/// <summary>Tests long-lived clusters whose data files disagree about the membership. A member that computes a
+/// different quorum could acknowledge writes that are then lost.</summary>
 public sealed class HistoryClusterTests
 {
     private static readonly TimeSpan BetweenMoves = TimeSpan.FromSeconds(1);
 
-    /// <param name="lone">The member that goes on while the others are paused.</param>
+    /// <param name="lone">The member that keeps running while the others are paused.</param>
     [Theory]
     [InlineData("3.5.16", "a")]
     [InlineData("3.5.16", "b")]
@@ -32,14 +32,14 @@ public sealed class HistoryClusterTests
         }
 
         if (string.CompareOrdinal(version, "3.6") > 0)
-            return; // a 3.5 does not open it
+            return; // etcd 3.5 cannot open this data
 
         await using TestCluster back = await TestCluster.ResumeAsync(NodeProgram.Etcd35, data.Settings);
         await MustServeAsync(back, data, lone);
     }
 
-    /// <summary>A rolling change of the program, there and back, while clients use the cluster. All the time each
-    /// member lists the same members, also one that joins half-way.</summary>
+    /// <summary>Rolls the cluster from etcd to kv-node and back under load. All members, including one that joins
+    /// halfway, must always list the same membership.</summary>
     [Fact]
     public async Task It_changes_hands_member_by_member_and_back()
     {
@@ -68,7 +68,7 @@ public sealed class HistoryClusterTests
         await cluster.MustAgreeAsync();
     }
 
-    /// <summary>etcdctl 3.4 left the members of the former cluster in the page file that it restored.</summary>
+    /// <summary>etcdctl 3.4 left the old cluster's members in the restored database file.</summary>
     [Fact]
     public async Task A_store_that_an_old_etcdctl_restored_does_not_wait_for_former_members()
     {
@@ -123,7 +123,7 @@ public sealed class HistoryClusterTests
         await cluster.MustAgreeAsync();
     }
 
-    // A change that the others commit is one here too, whatever its files have said.
+    // Every member must apply a committed membership change, regardless of what its files contained.
     private static async Task MustSeeLearnerAsync(TestCluster cluster, NodeProgram program, string members)
     {
         string url = $"http://{Loopback.NextAddress()}";

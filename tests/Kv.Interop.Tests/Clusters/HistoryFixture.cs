@@ -7,8 +7,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>The data directories of a cluster with a history at one version of etcd, and what it answered then. Its
-/// members were restored in place, joined as learners and replaced others.</summary>
+/// <summary>The data directories and recorded responses of a long-lived cluster at one etcd version. Its history
+/// includes in-place restores, learner joins and member replacements.</summary>
 internal sealed class HistoryFixture : IDisposable
 {
     private readonly List<TempDirectory> _folders = [];
@@ -33,7 +33,7 @@ internal sealed class HistoryFixture : IDisposable
 
     public List<NodeSettings> Settings { get; } = [];
 
-    /// <summary>In the order of ids, as a member lists them.</summary>
+    /// <summary>The expected member list, sorted by ID.</summary>
     public string Members => string.Join('\n', _expected.GetProperty("members").EnumerateArray().Select(static member =>
         Describe(
             member.GetProperty("id").GetString()!,
@@ -42,7 +42,7 @@ internal sealed class HistoryFixture : IDisposable
             member.GetProperty("clientURLs")[0].GetString()!,
             member.GetProperty("isLearner").GetBoolean())));
 
-    /// <summary>The members as one of them lists them from its own store, without asking the others.</summary>
+    /// <summary>Reads one member's local (non-linearizable) member list.</summary>
     public static async Task<string> ListAsync(NodeProcess member)
     {
         using var client = new ApiClient(member.Url);
@@ -52,7 +52,7 @@ internal sealed class HistoryFixture : IDisposable
             $"{each.ID:x}", each.Name, each.PeerURLs[0], each.ClientURLs.FirstOrDefault("none"), each.IsLearner)));
     }
 
-    /// <summary>All members have the keys that were recorded.</summary>
+    /// <summary>Asserts that all members have the recorded keys.</summary>
     public async Task MustHaveKeysAsync(TestCluster cluster)
     {
         long revision = _expected.GetProperty("revision").GetInt64();

@@ -4,7 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>A member that comes up while the others are away: clients wait, whoever watches it is told why.</summary>
+/// <summary>Starts a member while the others are down. Clients must wait, and monitoring must show why.</summary>
 public sealed class LeaderlessStartTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

@@ -5,12 +5,12 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>What must not be lost when leadership passes from one member to another.</summary>
+/// <summary>Checks that writes and leases survive leader changes.</summary>
 public sealed class LeadershipTests(ITestOutputHelper output)
 {
     private const int LeaseCount = 40; // more than are revoked at once
 
-    // Short ones, so that leases may be short.
+    // Short timeouts allow short lease TTLs.
     private static readonly string[] Quick = ["--heartbeat-interval=50", "--election-timeout=500"];
     private static readonly TimeSpan LoadMax = TimeSpan.FromSeconds(60);
 
@@ -18,7 +18,7 @@ public sealed class LeadershipTests(ITestOutputHelper output)
 
     public static TheoryData<string> Programs => new("ours", "etcd 3.5");
 
-    /// <summary>By the clock of the leader that was paused all leases have ended when it goes on.</summary>
+    /// <summary>When the paused leader resumes, all leases have expired by its own clock.</summary>
     [Fact]
     public async Task Leases_that_others_kept_alive_outlive_the_pause_of_a_leader()
     {
@@ -34,8 +34,8 @@ public sealed class LeadershipTests(ITestOutputHelper output)
         await leases.KeepForAsync(ShortLeases.Ttl * 2);
     }
 
-    /// <summary>Nobody waits for an election timeout, which is long here; a write that was on its way to the leader may
-    /// have to be sent again. What is still open there gives the test time to look who leads.</summary>
+    /// <summary>Writes must not wait for the election timeout, which is long here, although a write in flight may need
+    /// a retry. An open watch delays the old leader's exit, so that the test can observe the transfer.</summary>
     [Fact]
     public async Task A_leader_that_is_asked_to_stop_hands_over_first_and_loses_no_write()
     {
@@ -63,9 +63,8 @@ public sealed class LeadershipTests(ITestOutputHelper output)
         await cluster.MustAgreeAsync();
     }
 
-    /// <summary>A write that a follower passed on while the leader was handing over is done by the next one. Else it
-    /// would wait for an election timeout, which is longer here than the writers do, to be told that it may be
-    /// lost.</summary>
+    /// <summary>A write forwarded during a leadership transfer must be handled by the new leader. Otherwise it would
+    /// fail only after the election timeout, which here exceeds the writers' timeout.</summary>
     [Fact]
     public async Task Writes_through_all_members_go_on_while_leadership_moves()
     {
@@ -92,7 +91,8 @@ public sealed class LeadershipTests(ITestOutputHelper output)
         await cluster.MustAgreeAsync();
     }
 
-    /// <summary>So that clients find a member that has one; who did not ask for that is left alone.</summary>
+    /// <summary>Ending these streams lets clients move to a member that has a leader. Streams without require-leader
+    /// stay open.</summary>
     [Theory]
     [MemberData(nameof(Programs))]
     public async Task Streams_that_want_a_leader_end_when_there_has_been_none_for_a_while(string program)

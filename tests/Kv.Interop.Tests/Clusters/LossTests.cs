@@ -4,14 +4,14 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>Most members are lost for good, or all of them: the cluster goes on from what is left.</summary>
+/// <summary>Tests recovery after the permanent loss of most or all members.</summary>
 public sealed class LossTests
 {
     private static readonly TimeSpan LoadMax = TimeSpan.FromSeconds(60);
 
     private static readonly NodeProgram[] ThreeOfOurs = [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours];
 
-    /// <summary>Also one of an etcd's cluster.</summary>
+    /// <summary>Also covers a survivor of an etcd cluster.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -38,7 +38,7 @@ public sealed class LossTests
         await cluster.JoinAsync("m5", NodeProgram.Ours);
         Assert.Equal(["m1", "m4", "m5"], await cluster.MemberNamesAsync());
 
-        // It follows as any other from now on, and the flag is not wanted any more.
+        // The survivor is now a regular member and restarts without --force-new-cluster.
         await cluster.KillAsync("m1");
         await after.MoreAsync(30, LoadMax);
         await cluster.RestartAsync("m1");

@@ -6,24 +6,24 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>Members of ours and real etcds in one cluster, which clients use all the time.</summary>
+/// <summary>Runs kv-node and real etcd members in one cluster, under continuous load.</summary>
 public sealed class MixedClusterTests(ITestOutputHelper output)
 {
-    // Whoever wants to be surer gives it some minutes.
+    // Set this to a few minutes for a more thorough run.
     private const string SecondsVariable = "KV_MIXED_SECONDS";
     private const int Seconds = 40;
 
     private static readonly TimeSpan LoadTime = TimeSpan.FromSeconds(int.Parse(
         Environment.GetEnvironmentVariable(SecondsVariable) ?? $"{Seconds}", CultureInfo.InvariantCulture));
 
-    // For how long one member leads.
+    // The longest time that one member stays leader.
     private static readonly TimeSpan OfficeMax = TimeSpan.FromSeconds(13);
 
-    // Between two changes of the membership.
+    // The delay between membership changes.
     private static readonly TimeSpan BetweenMoves = TimeSpan.FromSeconds(2);
 
-    /// <summary>All lead in turn. The keys are compared at one revision after each change of the leader, and what the
-    /// members tell watchers at each revision that there is.</summary>
+    /// <summary>Each member leads in turn. Keys are compared at one revision after each leader change, and watch events
+    /// are compared at every revision.</summary>
     [Theory]
     [Seeds(1)]
     public Task Two_of_ours_and_an_etcd_stay_alike_whoever_leads(int seed) =>
@@ -34,8 +34,8 @@ public sealed class MixedClusterTests(ITestOutputHelper output)
     public Task Two_etcds_and_one_of_ours_stay_alike_whoever_leads(int seed) =>
         StayAlikeAsync([NodeProgram.Etcd35, NodeProgram.Ours, NodeProgram.Etcd35], seed);
 
-    /// <summary>One member at a time: a learner joins and is promoted, an old one leaves. The way back is the same.
-    /// Clients, which know all that vote, are at most told to ask again.</summary>
+    /// <summary>Migrates in either direction, one member at a time: a learner joins and is promoted, then an old member
+    /// leaves. Clients know all voters and may see only retryable errors.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

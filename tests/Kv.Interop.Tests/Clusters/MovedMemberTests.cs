@@ -2,13 +2,13 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>A member gets another peer URL: the others are told, it starts there, and is as much of the cluster as
-/// before.</summary>
+/// <summary>Updates a member's peer URL and restarts it there. It must rejoin as a full member.</summary>
 public sealed class MovedMemberTests
 {
     private static readonly TimeSpan LoadMax = TimeSpan.FromSeconds(30);
 
-    /// <summary>First one of ours moves, which an etcd has to find, then the etcd, which ours have to.</summary>
+    /// <summary>A kv-node member moves first and etcd must find it; then etcd moves and kv-node must find it.
+    /// </summary>
     [Fact]
     public async Task Members_that_move_are_found_and_counted_on()
     {
@@ -22,7 +22,7 @@ public sealed class MovedMemberTests
             await writer.MoreAsync(50, LoadMax);
         }
 
-        // Without the third each of the two that moved has to find the other.
+        // With m3 down, quorum requires the two moved members to reach each other.
         await cluster.KillAsync("m3");
         await writer.MoreAsync(50, LoadMax);
         await writer.MustAllBeAtAsync(cluster.Nodes["m1"]);

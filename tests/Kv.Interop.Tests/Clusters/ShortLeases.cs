@@ -21,12 +21,13 @@ public sealed class ShortLeases : IDisposable
     {
         var leases = new ShortLeases(node);
 
-        // At once, or the first would have ended before the last is there.
+        // Grant concurrently, or the first lease would expire before the last is granted.
         leases._ids = await Task.WhenAll(Enumerable.Range(0, count).Select(leases.GrantAsync));
         return leases;
     }
 
-    /// <summary>Keeps all of them alive for so long, whoever leads; fails if one or its key is gone.</summary>
+    /// <summary>Keeps all leases alive for the given time, across leader changes. Fails if a lease or its key
+    /// disappears.</summary>
     public async Task KeepForAsync(TimeSpan time)
     {
         long start = Stopwatch.GetTimestamp();

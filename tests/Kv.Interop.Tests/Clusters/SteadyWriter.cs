@@ -6,13 +6,13 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>A client that puts one key after the other, each once, at whichever member answers, and remembers what was
-/// acknowledged and how long the longest wait was.</summary>
+/// <summary>A client that puts distinct keys sequentially through any responsive member. It records the acknowledged
+/// writes and the longest wait.</summary>
 public sealed class SteadyWriter : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    // Before it looks again whether there is any member to write to.
+    // The retry delay when no member is available.
     private static readonly TimeSpan Lull = TimeSpan.FromMilliseconds(20);
 
     private readonly Func<IReadOnlyList<NodeProcess>> _nodes;
@@ -24,7 +24,7 @@ public sealed class SteadyWriter : IAsyncDisposable
     private int _failures;
     private long _longestWait;
 
-    /// <param name="patience">After this an attempt has failed.</param>
+    /// <param name="patience">The timeout of one attempt.</param>
     public SteadyWriter(string prefix, Func<IReadOnlyList<NodeProcess>> nodes, TimeSpan? patience = null)
     {
         _prefix = prefix;
@@ -33,16 +33,16 @@ public sealed class SteadyWriter : IAsyncDisposable
         _running = Task.Run(RunAsync);
     }
 
-    /// <summary>Keys 1 to this were acknowledged.</summary>
+    /// <summary>Keys from 1 up to this number were acknowledged.</summary>
     public int Acknowledged => Volatile.Read(ref _acknowledged);
 
     /// <summary>Attempts that were not acknowledged.</summary>
     public int Failures => Volatile.Read(ref _failures);
 
-    /// <summary>From a put to its acknowledgement, attempts that failed included.</summary>
+    /// <summary>The longest time from a put to its acknowledgement, including retries.</summary>
     public TimeSpan LongestWait => TimeSpan.FromTicks(Volatile.Read(ref _longestWait));
 
-    /// <summary>Returns when so many more were acknowledged.</summary>
+    /// <summary>Waits until this many more writes are acknowledged.</summary>
     public async Task MoreAsync(int count, TimeSpan within)
     {
         int goal = Acknowledged + count;
@@ -56,7 +56,7 @@ public sealed class SteadyWriter : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops, and checks at this member that every acknowledged write is there.</summary>
+    /// <summary>Stops writing and asserts that this member has every acknowledged write.</summary>
     public async Task MustAllBeAtAsync(NodeProcess node)
     {
         await _stop.CancelAsync();

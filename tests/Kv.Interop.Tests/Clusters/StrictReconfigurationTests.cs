@@ -3,8 +3,8 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>Members that are added and never come, or are down while others are added: ours and etcd allow and refuse
-/// the same.</summary>
+/// <summary>Changes the membership while members are unstarted or down. kv-node must accept and reject the same changes
+/// as etcd.</summary>
 public sealed class StrictReconfigurationTests
 {
     private const string Unhealthy = "etcdserver: unhealthy cluster";
@@ -59,7 +59,7 @@ public sealed class StrictReconfigurationTests
         return TestCluster.StartAsync([one, one, one]);
     }
 
-    // Which is not before the connections have held for 5 s.
+    // The cluster counts as healthy only after its peer connections have been up for 5 s.
     private static async Task<ulong> AddWhenHealthyAsync(TestCluster cluster, string member)
     {
         MemberAddResponse answer =

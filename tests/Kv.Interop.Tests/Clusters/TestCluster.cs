@@ -9,8 +9,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>Several members, each a process: ours, real etcds, or both. They are changed one at a time, as an operator
-/// would.</summary>
+/// <summary>A cluster of kv-node processes, etcd processes, or both. Members are changed one at a time, as an operator
+/// would do it.</summary>
 public sealed class TestCluster : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(40);
@@ -20,31 +20,31 @@ public sealed class TestCluster : IAsyncDisposable
     private readonly TempDirectory _folder = new();
     private readonly Func<NodeSettings, NodeSettings> _complete;
 
-    // Looked through by clients while members come and go, and so replaced, not changed.
+    // Immutable, because clients enumerate it while members are added and removed.
     private volatile ImmutableSortedDictionary<string, NodeProcess> _nodes =
         ImmutableSortedDictionary.Create<string, NodeProcess>(StringComparer.Ordinal);
 
     private TestCluster(Func<NodeSettings, NodeSettings> complete) => _complete = complete;
 
-    /// <summary>Those that run, by name.</summary>
+    /// <summary>The running members, by name.</summary>
     public IReadOnlyDictionary<string, NodeProcess> Nodes => _nodes;
 
     /// <summary>Starts m1, m2, ... together as a new cluster.</summary>
     public static Task<TestCluster> StartAsync(NodeProgram[] programs, params string[] flags) =>
         StartAsync(programs, settings => settings with { Extra = flags });
 
-    /// <param name="complete">Adds to the settings of each member, also of those that join later.</param>
+    /// <param name="complete">Adjusts the settings of each member, including those that join later.</param>
     public static Task<TestCluster> StartAsync(
         NodeProgram[] programs, Func<NodeSettings, NodeSettings> complete) =>
         StartAsync(programs, complete, static _ => Task.CompletedTask);
 
-    /// <summary>The same, after the data directories were made ready.</summary>
+    /// <summary>Prepares the data directories, then starts the cluster.</summary>
     public static Task<TestCluster> StartAsync(
         NodeProgram[] programs, Func<NodeSettings, Task> prepare, params string[] flags) =>
         StartAsync(programs, settings => settings with { Extra = flags }, prepare);
 
-    /// <summary>Starts the members of a cluster that is there already on their data.</summary>
-    /// <param name="settings">Where each was found before.</param>
+    /// <summary>Starts an existing cluster from its data directories.</summary>
+    /// <param name="settings">Each member's previous settings and addresses.</param>
     public static async Task<TestCluster> ResumeAsync(NodeProgram program, IEnumerable<NodeSettings> settings)
     {
         var cluster = new TestCluster(static settings => settings);
@@ -83,7 +83,7 @@ public sealed class TestCluster : IAsyncDisposable
         await AskAsync<MemberPromoteResponse>(
             "Cluster/MemberPromote", new MemberPromoteRequest { ID = added.Member.ID });
 
-        // It learns so after those who have promoted it, and until then refuses what learners do.
+        // The member applies its promotion later than the others, and rejects requests as a learner until then.
         await UntilAsync($"{name} knows that it votes", async () => !(await StatusAsync(name)).IsLearner);
     }
 
@@ -101,7 +101,7 @@ public sealed class TestCluster : IAsyncDisposable
         Assert.Equal("etcdserver: rpc not supported for learner", list.Detail);
     }
 
-    /// <summary>Takes a member out for good; a process that runs for it has to end by itself.</summary>
+    /// <summary>Removes a member. Its process, if running, must exit on its own.</summary>
     public async Task RemoveAsync(string name)
     {
         ulong id = await IdOfAsync(name);
@@ -123,7 +123,7 @@ public sealed class TestCluster : IAsyncDisposable
         _stopped[name] = node;
     }
 
-    /// <summary>Asks a member to stop; what it has applied is in its page file then.</summary>
+    /// <summary>Stops a member gracefully, which flushes its applied entries to the database file.</summary>
     public async Task StopAsync(string name)
     {
         NodeProcess node = _nodes[name];
@@ -133,8 +133,8 @@ public sealed class TestCluster : IAsyncDisposable
         _stopped[name] = node;
     }
 
-    /// <summary>Writes other bytes of the same number in the place of some in the page file of a member that is
-    /// stopped, as a disk does that lies.</summary>
+    /// <summary>Simulates silent disk corruption: replaces bytes in a stopped member's database file with others of the
+    /// same length.</summary>
     public void ChangeOnDisk(string name, string before, string after)
     {
         string path = Path.Combine(DirectoryOf(name), "member", "snap", "db");
@@ -153,15 +153,15 @@ public sealed class TestCluster : IAsyncDisposable
         File.WriteAllBytes(path, file);
     }
 
-    /// <summary>Starts a member that was stopped and that is expected to give up; returns it ended.</summary>
+    /// <summary>Restarts a member that is expected to fail, and returns its exited process.</summary>
     public Task<NodeProcess> RestartToFailAsync(string name) =>
         NodeProcess.StartToFailAsync(_stopped[name].Program, _stopped[name].Settings);
 
-    /// <summary>Starts a member again, with these flags too this time.</summary>
+    /// <summary>Restarts a member with additional flags.</summary>
     public Task RestartAsync(string name, params string[] once) =>
         RestartAsync(name, _stopped[name].Program, once);
 
-    /// <summary>Starts on a member's data another program than the one that was stopped.</summary>
+    /// <summary>Starts a different program on a stopped member's data.</summary>
     public async Task RestartAsync(string name, NodeProgram program, params string[] once)
     {
         _stopped.Remove(name, out NodeProcess? before);
@@ -170,7 +170,7 @@ public sealed class TestCluster : IAsyncDisposable
         _nodes = _nodes.Add(name, await NodeProcess.StartAsync(program, settings));
     }
 
-    /// <summary>Lets other members find this one somewhere else from now on, and starts it anew to be there.</summary>
+    /// <summary>Gives a member a new peer URL and restarts it there.</summary>
     public async Task MoveAsync(string name)
     {
         string address = Loopback.NextAddress();
@@ -183,7 +183,7 @@ public sealed class TestCluster : IAsyncDisposable
         _nodes = _nodes.Add(name, await NodeProcess.StartAsync(before.Program, moved));
     }
 
-    /// <summary>Deletes what a member that is stopped has on its disk.</summary>
+    /// <summary>Deletes a stopped member's data directory.</summary>
     public void Wipe(string name)
     {
         Directory.Delete(DirectoryOf(name), recursive: true);
@@ -230,9 +230,9 @@ public sealed class TestCluster : IAsyncDisposable
         return leader;
     }
 
-    /// <summary>Waits until the leader keeps nothing any more of what was logged until now, while somebody writes: who
-    /// is away has to be sent the store. A leader of ours keeps the log for a while for who was there a moment
-    /// ago.</summary>
+    /// <summary>Waits until the leader has compacted its current Raft log, so that an absent member will need a
+    /// snapshot. Requires ongoing writes. A kv-node leader keeps the log a while longer for recently active members.
+    /// </summary>
     public async Task MustGiveUpLogAsync()
     {
         string leader = await LeaderAsync();
@@ -245,7 +245,7 @@ public sealed class TestCluster : IAsyncDisposable
             _nodes[leader].Output);
     }
 
-    /// <summary>As the cluster lists them, in the order of names.</summary>
+    /// <summary>The names in the member list, sorted.</summary>
     public async Task<IReadOnlyList<string>> MemberNamesAsync()
     {
         MemberListResponse list = await AskAsync<MemberListResponse>("Cluster/MemberList", new MemberListRequest());
@@ -255,7 +255,7 @@ public sealed class TestCluster : IAsyncDisposable
     public Task<StatusResponse> StatusAsync(string name) =>
         CallAsync<StatusResponse>(_nodes[name], "Maintenance/Status", new StatusRequest());
 
-    /// <summary>Waits until all members have applied the same, and compares the hashes of their keys there.</summary>
+    /// <summary>Waits until all members reach the same revision, then compares their key hashes.</summary>
     public async Task MustAgreeAsync()
     {
         string seen = "";
@@ -271,8 +271,8 @@ public sealed class TestCluster : IAsyncDisposable
             + string.Join(' ', hashes.Select(each => $"{each.Hash}@{each.CompactRevision}")));
     }
 
-    /// <summary>Compares the hashes of the keys at one revision, while others may follow. All members that have it have
-    /// to have applied the same compactions: the last must be older.</summary>
+    /// <summary>Compares key hashes at one revision while writes may continue. The last compaction must precede that
+    /// revision, so that all members have applied it.</summary>
     public async Task MustAgreeAtAsync(long revision)
     {
         var request = new HashKVRequest { Revision = revision };
@@ -282,7 +282,7 @@ public sealed class TestCluster : IAsyncDisposable
             + string.Join(' ', hashes.Select(each => $"{each.Hash}@{each.CompactRevision}")));
     }
 
-    /// <summary>Asks a member until it answers.</summary>
+    /// <summary>Retries a call to a member until it succeeds.</summary>
     public async Task<T> AskAsync<T>(string name, string method, IMessage request)
         where T : IMessage<T>, new()
     {
@@ -296,7 +296,7 @@ public sealed class TestCluster : IAsyncDisposable
         return answer!;
     }
 
-    /// <summary>Asks a member for what it has to refuse.</summary>
+    /// <summary>Makes a call that the member must reject.</summary>
     public Task<ApiException> RefuseAsync(string name, string method, IMessage request) =>
         Assert.ThrowsAsync<ApiException>(() => CallAsync<MemberPromoteResponse>(_nodes[name], method, request));
 
@@ -313,7 +313,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     private string DirectoryOf(string name) => Path.Combine(_folder.Path, name);
 
-    // Asks one member after the other; a change that was made when its answer got lost is refused the second time.
+    // Tries the members in turn. If a change was applied but its response was lost, the retry is rejected.
     private async Task<T> AskAsync<T>(string method, IMessage request)
         where T : IMessage<T>, new()
     {

@@ -3,7 +3,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;
 
-/// <summary>Who may serve a cluster of which version.</summary>
+/// <summary>Tests which server versions may run with which cluster version.</summary>
 public sealed class VersionTests
 {
     private const string TooOld = "invalid downgrade; server version is lower than determined cluster version";
@@ -17,7 +17,7 @@ public sealed class VersionTests
         NodeSettings now = new(folder["m1"]);
         NodeSettings old = now with { Extra = ["--announced-version", "3.4.30"] };
 
-        // New, it makes a cluster of its own version, and a later one raises that.
+        // A new cluster gets the server's version, and a newer server raises it.
         await using (NodeProcess first = await NodeProcess.StartAsync(NodeProgram.Ours, old))
             Assert.True(await first.SaysAsync("\"cluster-version\":\"3.4\"", RaiseMax), first.Output);
         await using (NodeProcess second = await NodeProcess.StartAsync(NodeProgram.Ours, now))

@@ -7,7 +7,7 @@ using V3electionpb;
 
 namespace Kv.Interop.Tests.Coordination;
 
-/// <summary>A lone node, and clients of all its services.</summary>
+/// <summary>A single node, with clients for its services.</summary>
 internal sealed class LineNode : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -33,7 +33,7 @@ internal sealed class LineNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Grants leases with these ids, that outlast the test.</summary>
+    /// <summary>Grants leases with these IDs and a TTL longer than the test.</summary>
     public async Task GrantAsync(params long[] leases)
     {
         foreach (long lease in leases)
@@ -43,7 +43,7 @@ internal sealed class LineNode : IAsyncDisposable
     public async Task RevokeAsync(long lease) =>
         await Leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = lease });
 
-    /// <summary>The keys below a name, by age.</summary>
+    /// <summary>The keys of a lock or election, oldest first.</summary>
     public async Task<string[]> KeysAsync(string name)
     {
         RangeResponse found = await Keys.RangeAsync(new RangeRequest
@@ -55,7 +55,7 @@ internal sealed class LineNode : IAsyncDisposable
         return [.. found.Kvs.Select(kv => kv.Key.ToStringUtf8())];
     }
 
-    /// <summary>Waits until these are the keys.</summary>
+    /// <summary>Waits until the lock or election has exactly these keys.</summary>
     public async Task UntilKeysAsync(string name, params string[] keys)
     {
         using var deadline = new CancellationTokenSource(Patience);
@@ -64,7 +64,7 @@ internal sealed class LineNode : IAsyncDisposable
             await timer.WaitForNextTickAsync(deadline.Token);
     }
 
-    /// <summary>Ends the test that waits for too long.</summary>
+    /// <summary>Awaits a task with a timeout.</summary>
     public static Task<T> SoonAsync<T>(Task<T> task) => task.WaitAsync(Patience);
 
     public async ValueTask DisposeAsync()

@@ -66,7 +66,7 @@ public sealed class LockTests
         RpcException late = await Assert.ThrowsAsync<RpcException>(async () => await node.Locks.LockAsync(
             Wish("a", 2), deadline: TimeProvider.System.GetUtcNow().UtcDateTime.AddMilliseconds(500)));
 
-        // Etcd knows the deadline too, and its answer may be here before the client looked at its own clock.
+        // etcd enforces the deadline too, and its response may arrive before the client's timer fires.
         StatusCode[] expected = program.IsOurs
             ? [StatusCode.DeadlineExceeded]
             : [StatusCode.DeadlineExceeded, StatusCode.Cancelled];

@@ -10,8 +10,9 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Crashes;
 
-/// <summary>One data directory through many lives: start, compare the history with what was acknowledged, write from
-/// several connections, die at a random moment; after each death the files are checked from outside.</summary>
+/// <summary>Repeats a crash cycle on one data directory: start the node, verify its history against the acknowledged
+/// writes, write over several connections, and kill it at a random moment. The files are checked offline after each
+/// kill.</summary>
 public sealed class CrashRounds(NodeProgram program, int seed) : IDisposable
 {
     private const int WriterCount = 6;
@@ -26,7 +27,7 @@ public sealed class CrashRounds(NodeProgram program, int seed) : IDisposable
     private readonly WrittenHistory _history = new();
     private int _acknowledged;
 
-    /// <summary>Lives through up to that many rounds, fewer if the time is over; returns how many.</summary>
+    /// <summary>Runs the given number of rounds or until the time limit, and returns how many ran.</summary>
     public async Task<int> RunAsync(int rounds, TimeSpan within)
     {
         var clock = Stopwatch.StartNew();
@@ -112,7 +113,7 @@ public sealed class CrashRounds(NodeProgram program, int seed) : IDisposable
         await client.CallAsync<CompactionResponse>("KV/Compact", request);
     }
 
-    /// <summary>What <c>kv-node check</c> says, mostly without starting a process for it.</summary>
+    /// <summary>Runs <c>kv-node check</c>, in-process in most rounds.</summary>
     private async Task CheckFilesAsync(int round)
     {
         if (!program.IsOurs)

@@ -2,10 +2,10 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Crashes;
 
-/// <summary>kill -9 at random moments under load.</summary>
+/// <summary>Kills the node with SIGKILL at random moments under load.</summary>
 public sealed class CrashTests
 {
-    private const int LaneCount = 4; // what one waits for, others use
+    private const int LaneCount = 4; // parallel runs overlap their waits
     private const int RoundsOfLane = 50;
     private const int RoundsOfJudge = 6;
 
@@ -20,7 +20,7 @@ public sealed class CrashTests
         Assert.All(rounds, count => Assert.True(count > RoundsOfLane / 4, $"Only {count} rounds in {TimeMax}."));
     }
 
-    /// <summary>Shows that the rounds do what they say.</summary>
+    /// <summary>Validates the test harness against etcd.</summary>
     [Fact]
     public Task Etcd_keeps_every_acknowledged_write() => LiveAsync(NodeProgram.Etcd35, Seed(), RoundsOfJudge);
 

@@ -4,8 +4,8 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Crashes;
 
-/// <summary>Writes to a node, one request after the other, until it is gone. What it sends and what is answered goes
-/// to the history.</summary>
+/// <summary>Writes to a node sequentially until the node dies, and records requests and responses in the history.
+/// </summary>
 public sealed class CrashWriter(Uri node, WrittenHistory history, string name, int seed)
 {
     private const int ShortValueMax = 300;
@@ -26,7 +26,7 @@ public sealed class CrashWriter(Uri node, WrittenHistory history, string name, i
         }
         catch (Exception gone) when (gone is HttpRequestException or IOException or ApiException { Code: < 0 or 14 })
         {
-            // The node was killed; what was under way may have happened or not.
+            // The node was killed; the request in flight may or may not have been applied.
         }
     }
 
@@ -54,7 +54,7 @@ public sealed class CrashWriter(Uri node, WrittenHistory history, string name, i
         _living.Add(index);
     }
 
-    // A delete looks like any other of its key, so the key is written anew before it is deleted again.
+    // Two deletes of a key are indistinguishable, so the key is put again before its next delete.
     private async Task DeleteAsync(ApiClient client, ByteString key, int index)
     {
         _living.Remove(index);

@@ -9,7 +9,7 @@ namespace Kv.Interop.Tests.Crashes;
 /// <summary>The file system fills up under a node.</summary>
 public sealed class FullDiskTests
 {
-    // A log segment takes 64 MB at once, and another is made ready.
+    // A WAL segment preallocates 64 MB, and so does the spare segment.
     private const int SmallMegabytes = 180;
     private const int LargeMegabytes = 600;
     private const int ValueBytes = 200_000;
@@ -18,7 +18,7 @@ public sealed class FullDiskTests
     [Fact]
     public Task Ours_loses_nothing_when_the_disk_is_full() => FillAsync(NodeProgram.Ours);
 
-    /// <summary>Shows that the disk does fill up.</summary>
+    /// <summary>Validates against etcd that the test fills the disk.</summary>
     [Fact]
     public Task Etcd_loses_nothing_when_the_disk_is_full() => FillAsync(NodeProgram.Etcd35);
 
@@ -54,7 +54,7 @@ public sealed class FullDiskTests
     [Fact]
     public async Task A_snapshot_that_finds_no_room_leaves_none_of_it_taken()
     {
-        const int Values = 50; // of which the small volume holds a third
+        const int Values = 50; // three times what the small volume holds
         using var folder = new TempDirectory();
         await using SmallDisk? volume = await SmallDisk.CreateAsync(folder["volume"], megabytes: 4);
         Assert.SkipWhen(volume is null, "Only root can mount.");

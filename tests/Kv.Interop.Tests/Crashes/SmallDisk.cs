@@ -2,7 +2,7 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Crashes;
 
-/// <summary>A file system of a given size, in memory; only root can make one.</summary>
+/// <summary>A tmpfs of a given size. Mounting it requires root.</summary>
 public sealed class SmallDisk : IAsyncDisposable
 {
     private SmallDisk(string path) => Path = path;

@@ -3,25 +3,24 @@ using Google.Protobuf;
 
 namespace Kv.Interop.Tests.Crashes;
 
-/// <summary>What was written to a node and what of it was acknowledged, to be held against the history that the node
-/// has after a crash. Each write makes one revision, and a put is unlike any other, so that the history of a correct
-/// node is a list without holes in which every acknowledged write stands at its revision, and nothing stands
-/// twice.</summary>
+/// <summary>Records sent and acknowledged writes, to verify a node's history after a crash. Each write creates one
+/// revision and every put is unique. A correct history therefore has no gaps or duplicates, and has every acknowledged
+/// write at its revision.</summary>
 public sealed class WrittenHistory
 {
     private readonly ConcurrentDictionary<string, int> _sent = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<long, string> _acknowledged = new();
     private TaskCompletionSource _first = NewSource();
 
-    /// <summary>Up to here the history was found to be right.</summary>
+    /// <summary>The last verified revision.</summary>
     public long Verified { get; private set; } = 1;
 
     public int AcknowledgedCount => _acknowledged.Count;
 
-    /// <summary>Ends with the first acknowledgement after the last check.</summary>
+    /// <summary>Completes on the first acknowledgement after the last check.</summary>
     public Task First => _first.Task;
 
-    /// <summary>Names a write by what it will look like in the history.</summary>
+    /// <summary>Builds a string that identifies a write in both requests and watch events.</summary>
     public static string Name(Mvccpb.Event.Types.EventType type, ByteString key, ByteString value) =>
         type == Mvccpb.Event.Types.EventType.Delete
             ? $"delete {key.ToStringUtf8()}"
@@ -36,7 +35,7 @@ public sealed class WrittenHistory
         _first.TrySetResult();
     }
 
-    /// <summary>Checks the events after <see cref="Verified"/>, as a watch from there tells them.</summary>
+    /// <summary>Verifies the watch events after <see cref="Verified"/>.</summary>
     public void Check(IReadOnlyList<Mvccpb.Event> events, long current)
     {
         long expected = Verified + 1;

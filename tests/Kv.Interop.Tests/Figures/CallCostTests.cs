@@ -8,8 +8,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Figures;
 
-/// <summary>What a call costs the garbage collector of a whole node, from the socket to the disk and back: what its
-/// runtime counts, over thousands of calls from a client that is another process.</summary>
+/// <summary>Measures the bytes that a node allocates per call, from socket to disk and back. Reads the runtime's
+/// counter across thousands of calls from another process.</summary>
 public sealed class CallCostTests
 {
     private const string Allocated = "dotnet_gc_allocated_bytes_total";
@@ -20,8 +20,9 @@ public sealed class CallCostTests
 
     private static readonly ByteString Key = ByteString.CopyFromUtf8("key");
 
-    /// <param name="method">The method called.</param>
-    /// <param name="mostBytes">Puts took 1,500; ranges took less than the measurement can tell.</param>
+    /// <param name="method">The method to call.</param>
+    /// <param name="mostBytes">The limit per call. Puts measured 1,500 bytes; ranges were too small to measure.
+    /// </param>
     [Theory]
     [InlineData("KV/Put", 2000)]
     [InlineData("KV/Range", 50)]
@@ -42,7 +43,7 @@ public sealed class CallCostTests
         var load = new RawLoad(socket, path, request.ToByteArray(), AnswerBytesMax);
         load.Run(WarmUpBatches);
 
-        // To ask costs something too.
+        // Scraping the metric also allocates.
         for (int reading = 0; reading < WarmUpReadings; reading++)
             await ReadAsync(node);
         double first = await ReadAsync(node);

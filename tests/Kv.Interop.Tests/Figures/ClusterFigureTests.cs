@@ -6,16 +6,15 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Figures;
 
-/// <summary>What three members show of each other, after one was killed, fell behind and was sent a snapshot, one was
-/// added as a learner, and leadership was handed over: the same families, types and labels from etcds and from
-/// ours.</summary>
+/// <summary>Compares cluster metrics (families, types and labels) between etcd and kv-node. Each cluster first goes
+/// through a member crash, a snapshot transfer, a learner join and a leadership transfer.</summary>
 public sealed class ClusterFigureTests
 {
     private const string Active = "etcd_network_active_peers";
 
     private static readonly TimeSpan LoadMax = TimeSpan.FromSeconds(60);
 
-    /// <summary>Families of which one side may show nothing.</summary>
+    /// <summary>Metric families that may be absent on one side.</summary>
     private static readonly (string Family, string Reason)[] Explained =
     [
         ("etcd_network_peer_round_trip_time_seconds", "etcd shows its measurements every 30 s only"),
@@ -43,7 +42,7 @@ public sealed class ClusterFigureTests
         Assert.Equal(Totals(theirs), Totals(ours));
     }
 
-    // Families that a later version than the judge's has are no fault.
+    // Ignore families that were added after etcd 3.5, the reference version.
     private static bool IsOfEtcd35(string shape, IReadOnlyList<MetricsPage> theirs) =>
         theirs.Any(page => page.Types.ContainsKey(shape.Split(' ')[0]));
 
@@ -77,7 +76,7 @@ public sealed class ClusterFigureTests
         return pages;
     }
 
-    // "family type label,label", of what has to do with a cluster.
+    // Formats each cluster-related metric as "family type label,label".
     private static string[] Shapes(IEnumerable<MetricsPage> pages) =>
     [
         .. pages.SelectMany(page => page.Series.Keys.Select(series => Shape(page, series)))
@@ -96,7 +95,7 @@ public sealed class ClusterFigureTests
         return $"{family} {page.Types[family]} {string.Join(',', labels.Where(label => label != "le"))}";
     }
 
-    // What must come out the same, over all members.
+    // Sums over all members that must be equal for etcd and kv-node.
     private static IEnumerable<string> Totals(IReadOnlyList<MetricsPage> pages)
     {
         yield return $"leaders {Sum(pages, "etcd_server_is_leader")}";
@@ -119,7 +118,7 @@ public sealed class ClusterFigureTests
         }
     }
 
-    // Connections to the members that there are: an etcd may go on counting one to a member that was removed.
+    // Counts only connections to current members, because etcd may still report one to a removed member.
     private static double ActiveBetween(IReadOnlyList<MetricsPage> pages)
     {
         KeyValuePair<string, double>[] series =

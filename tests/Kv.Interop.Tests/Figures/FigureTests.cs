@@ -4,10 +4,11 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Figures;
 
-/// <summary>The same small workload on a real etcd and on ours: whatever both count, they count the same.</summary>
+/// <summary>Runs the same small workload on etcd and kv-node. Metrics that both export must have the same values.
+/// </summary>
 public sealed class FigureTests
 {
-    /// <summary>Why a figure may differ; the pattern is of series as they stand on the page.</summary>
+    /// <summary>Patterns of series that may differ, with the reason.</summary>
     private static readonly (string Series, string Reason)[] Explained =
     [
         ("^(go|process|os|promhttp)_", "of the process, not of what it was asked"),
@@ -31,7 +32,7 @@ public sealed class FigureTests
         ("^etcd_server_leader_changes_seen_total", "etcd counts no leader as one"),
     ];
 
-    /// <summary>What only members of a cluster of several have something to tell of.</summary>
+    /// <summary>Metrics that change only in a cluster of several members.</summary>
     private static readonly string[] OfClusters =
     [
         "etcd_server_heartbeat_send_failures_total", "etcd_server_learner_promote_failures",
@@ -39,7 +40,7 @@ public sealed class FigureTests
         "etcd_server_read_indexes_failed_total", "etcd_server_snapshot_apply_in_progress_total", "etcd_snap_db_",
     ];
 
-    /// <summary>What this workload rightly leaves at zero.</summary>
+    /// <summary>Metrics that this workload is expected to leave at zero.</summary>
     private static readonly string[] Idle =
     [
         "etcd_server_proposals_pending", "etcd_server_proposals_failed_total", "etcd_server_slow_apply_total",
@@ -98,7 +99,7 @@ public sealed class FigureTests
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(program, new NodeSettings(folder["m1"])
         {
-            AdvertisedPeerAddress = "127.0.0.1:2380", // from which follows the member's id
+            AdvertisedPeerAddress = "127.0.0.1:2380", // determines the member ID
             Extra = ["--bcrypt-cost", "4", "--snapshot-count", "25"],
         });
         using var workload = new FigureWorkload(node);

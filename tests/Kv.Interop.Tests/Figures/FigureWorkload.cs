@@ -6,7 +6,7 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Figures;
 
-/// <summary>A little of everything that is counted, refusals too; always the same.</summary>
+/// <summary>A deterministic workload that exercises every counted operation, including rejected requests.</summary>
 public sealed class FigureWorkload(NodeProcess node) : IDisposable
 {
     private const string Refused = "was to be refused";

@@ -7,15 +7,15 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Figures;
 
-/// <summary>The same small workload on a real etcd and on ours: what both tell the log has the same fields, since
-/// people look for them.</summary>
+/// <summary>Runs the same small workload on etcd and kv-node. Log messages that both write must have the same fields,
+/// because users search for them.</summary>
 public sealed class LineTests
 {
     private const string Published = "published local member to cluster through raft";
     private const string Versioned = "set initial cluster version";
     private const string Request = "request stats";
 
-    /// <summary>Texts that both must have written.</summary>
+    /// <summary>Messages that both must log.</summary>
     private static readonly string[] Texts =
     [
         "Running: ", "opened backend db", "kvstore restored", "restore consistentIndex", "enabled backend quota",
@@ -28,7 +28,7 @@ public sealed class LineTests
         "closing etcd server", "closed etcd server",
     ];
 
-    /// <summary>Fields of etcd's that ours do not have, by text, and why.</summary>
+    /// <summary>etcd's log fields that kv-node omits, by message, with the reason.</summary>
     private static readonly (string Text, string Field, string Reason)[] Lacking =
     [
         (Published, "request-path", "is where the member stands in API v2, which is gone"),
@@ -46,7 +46,7 @@ public sealed class LineTests
         var theirs = new Dictionary<string, HashSet<string>>(StringComparer.Ordinal);
         await AddFieldsAsync(theirs, NodeProgram.Etcd35, "--experimental-warning-apply-duration", "1ns");
 
-        // 3.5 has no flag for slow requests, but tells of all of them in this case.
+        // etcd 3.5 has no flag for the slow request threshold, but logs every request at debug level.
         await AddFieldsAsync(theirs, NodeProgram.Etcd35, "--log-level", "debug");
         var ours = new Dictionary<string, HashSet<string>>(StringComparer.Ordinal);
         await AddFieldsAsync(

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Kv.Interop.Tests.Figures;
 
-/// <summary>What a node showed at <c>/metrics</c> at one moment.</summary>
+/// <summary>One scrape of a node's <c>/metrics</c>.</summary>
 public sealed class MetricsPage
 {
     private static readonly HttpClient Client = new();
@@ -11,7 +11,7 @@ public sealed class MetricsPage
     private readonly Dictionary<string, double> _series = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _types = new(StringComparer.Ordinal);
 
-    /// <summary>Values by name and labels, as they stand on the page.</summary>
+    /// <summary>Values, keyed by the series name and labels as scraped.</summary>
     public IReadOnlyDictionary<string, double> Series => _series;
 
     /// <summary>Types by family.</summary>
@@ -32,7 +32,7 @@ public sealed class MetricsPage
         return page;
     }
 
-    /// <summary>The family of a series: of those of histograms, its name less what says what of it they are.</summary>
+    /// <summary>The family of a series: its name without labels or a histogram suffix.</summary>
     public static string FamilyOf(string series)
     {
         int labels = series.IndexOf('{');

@@ -5,9 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Figures;
 
-/// <summary>How soon a new node serves. Others that keep the processors or the disk busy are not its fault: where this
-/// process may arrange that, it goes before all of them and writes to memory; and the best of several starts
-/// counts.</summary>
+/// <summary>Measures how soon a new node serves. To exclude other load on the machine, the node runs at high priority
+/// on a tmpfs where permitted, and the best of several starts counts.</summary>
 [Collection(MeasuredCollection.Name)]
 public sealed class StartTests(ITestOutputHelper output) : IDisposable
 {
@@ -16,12 +15,12 @@ public sealed class StartTests(ITestOutputHelper output) : IDisposable
 
     private static readonly TimeSpan StartMax = TimeSpan.FromMilliseconds(500);
 
-    // What etcd takes at most to say its version, on a machine that half a second is meant for.
+    // The time that "etcd --version" takes at most on a machine for which the 500 ms limit is meant.
     private static readonly TimeSpan VersionMax = TimeSpan.FromMilliseconds(50);
 
     private readonly TempDirectory _folder = new();
 
-    /// <summary>On a machine that is slower at starting programs, in as much more.</summary>
+    /// <summary>The limit scales up on a machine that starts programs more slowly.</summary>
     [Fact]
     public async Task The_published_node_serves_within_half_a_second()
     {
@@ -64,7 +63,7 @@ public sealed class StartTests(ITestOutputHelper output) : IDisposable
         return Stopwatch.GetElapsedTime(begun);
     }
 
-    /// <summary>The program, before all others that want a processor.</summary>
+    /// <summary>Wraps the program so that it runs at high CPU priority.</summary>
     private NodeProgram First(NodeProgram program)
     {
         string script = _folder[program.Name];

@@ -3,8 +3,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Files;
 
-/// <summary>Keys that clients stored by etcd's API v2, which we do not serve: they may not vanish without a
-/// word.</summary>
+/// <summary>kv-node does not serve etcd's v2 API, but must not silently drop keys stored through it.</summary>
 public sealed class ApiV2Tests : IDisposable
 {
     private const string Keys = "/v2/keys";
@@ -12,7 +11,7 @@ public sealed class ApiV2Tests : IDisposable
     private readonly TempDirectory _folder = new();
     private readonly HttpClient _http = new();
 
-    /// <param name="snapshotCount">1 has them in a <c>.snap</c> file, otherwise they are in the log alone.</param>
+    /// <param name="snapshotCount">With 1, the keys are in a <c>.snap</c> file; otherwise only in the WAL.</param>
     [Theory]
     [InlineData(false, 1)]
     [InlineData(false, 10000)]
@@ -29,7 +28,7 @@ public sealed class ApiV2Tests : IDisposable
             await PutAsync(first, "/gone", "3");
             (await _http.DeleteAsync(new Uri(first.Url, Keys + "/gone"))).EnsureSuccessStatusCode();
             using HttpResponseMessage notEmpty = await _http.DeleteAsync(new Uri(first.Url, Keys + "/config?dir=true"));
-            Assert.False(notEmpty.IsSuccessStatusCode); // but the request is in the log
+            Assert.False(notEmpty.IsSuccessStatusCode); // rejected, but still in the WAL
             await first.StopAsync();
         }
 
@@ -41,7 +40,7 @@ public sealed class ApiV2Tests : IDisposable
             Assert.Contains("--v2-deprecation=write-only-drop-data", refused.Output, StringComparison.Ordinal);
         }
 
-        // As the message says.
+        // Export the keys as the error message advises.
         await using (NodeProcess exporting = await NodeProcess.StartAsync(NodeProgram.Etcd35, withV2))
         {
             string all = await _http.GetStringAsync(new Uri(exporting.Url, Keys + "/?recursive=true"));

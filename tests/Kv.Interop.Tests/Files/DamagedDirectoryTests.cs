@@ -5,14 +5,14 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Files;
 
-/// <summary>Data directories with one injury each. Where nothing acknowledged can be missing, ours serves the recorded
-/// contents. Everywhere else it stops, with a message that names what is broken; it never serves half a history,
-/// which etcd does with some of these.</summary>
+/// <summary>Starts on data directories with one kind of damage each. If no acknowledged write can be missing, kv-node
+/// must serve the recorded contents. Otherwise it must exit and name the damage. It must never serve a partial history,
+/// as etcd does in some of these cases.</summary>
 public sealed class DamagedDirectoryTests
 {
     private static readonly string[] Versions = ["3.5.30", "3.7.1"];
 
-    /// <summary>Case, and what ours must say when it stops. The parts tell file and place.</summary>
+    /// <summary>Cases in which kv-node must exit, with the file and location that its message must name.</summary>
     private static readonly (string Name, string[] Says)[] Stops =
     [
         ("db-flip-element-pos", ["member/snap/db", "page "]),
@@ -28,9 +28,9 @@ public sealed class DamagedDirectoryTests
         ("wal-zero-middle-sector", ["0000000000000000-0000000000000000.wal"]),
     ];
 
-    /// <summary>Case, and whose recorded state ours must show: its own, or the undamaged one. A bit of a value cannot
-    /// be told from another value, for the page file has no checksums; what follows a torn write was never
-    /// acknowledged.</summary>
+    /// <summary>Cases in which kv-node must serve, with the expected recording: the case's own or the undamaged one. A
+    /// flipped bit in a value is undetectable because the database file has no checksums. Data after a torn write was
+    /// never acknowledged.</summary>
     private static readonly (string Name, string State)[] Serves =
     [
         ("none", "none"),
@@ -67,7 +67,7 @@ public sealed class DamagedDirectoryTests
     public Task Ours_serves_what_is_whole(string version, string name, string state) =>
         ServeAsync(NodeProgram.Ours, version, name, state);
 
-    /// <summary>Shows that the comparison is right.</summary>
+    /// <summary>Validates the comparison against etcd.</summary>
     [Theory]
     [InlineData("none")]
     [InlineData("db-flip-value")]
@@ -76,7 +76,6 @@ public sealed class DamagedDirectoryTests
     public Task Etcd_serves_as_recorded(string name) =>
         ServeAsync(NodeProgram.Etcd35, "3.5.30", name, name);
 
-    /// <summary>No case is forgotten.</summary>
     [Fact]
     public void Every_injury_has_its_outcome()
     {
@@ -97,7 +96,7 @@ public sealed class DamagedDirectoryTests
         using JsonDocument json = Fixture.Json($"{version}-damaged-expected");
         var recorded = new RecordedState(json.RootElement.GetProperty("cases").GetProperty(state).GetProperty("state"));
 
-        // The undamaged one has no archive of its own: all were made from it.
+        // The undamaged case uses the archive from which the damaged ones were made.
         string archive = name == "none" ? $"{version}-killed" : $"{version}-damaged-{name}";
         using var directory = new RecordedDirectory(archive);
         await using NodeProcess node = await NodeProcess.StartAsync(program, directory.Settings);

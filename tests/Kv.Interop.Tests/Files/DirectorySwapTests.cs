@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Files;
 
-/// <summary>A data directory goes from one program to another, and back: the same store, revision for revision, and the
-/// same HashKV.</summary>
+/// <summary>Moves a data directory between programs and back. The revisions and HashKV results must stay the same.
+/// </summary>
 public sealed class DirectorySwapTests
 {
     private const int BurstPuts = 40;
@@ -35,7 +35,7 @@ public sealed class DirectorySwapTests
         [NodeProgram.Etcd35, NodeProgram.Ours, NodeProgram.Etcd35, NodeProgram.Ours],
         killed: true);
 
-    /// <summary>Shows that the comparison is right.</summary>
+    /// <summary>Validates the comparison against etcd.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -85,7 +85,7 @@ public sealed class DirectorySwapTests
         long revision = await NodePicture.RevisionAsync(client);
         IReadOnlyList<long> revisions = Workload.Revisions(revision, compacted);
 
-        // At the compacted revision itself a server answers from what it remembers of the compaction.
+        // Skip the hash at the compacted revision, which a server answers from its in-memory compaction result.
         return await NodePicture.TakeAsync(client, revisions.Skip(1), revisions);
     }
 

@@ -5,8 +5,7 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Files;
 
-/// <summary>All that a member tells of its store, as lines of text, so that two members, or one and a recording, can be
-/// compared.</summary>
+/// <summary>A text dump of a member's state, for comparison with another member or a recording.</summary>
 public sealed class NodePicture
 {
     private const int LongValueMin = 1024;
@@ -15,8 +14,8 @@ public sealed class NodePicture
 
     public IReadOnlyList<string> Lines => _lines;
 
-    /// <summary>Asks a running member. <paramref name="dumps"/> are the revisions at which its whole key space is
-    /// read, <paramref name="hashes"/> those for HashKV.</summary>
+    /// <summary>Queries a running member. Reads all keys at the revisions in <paramref name="dumps"/>, and calls HashKV
+    /// at those in <paramref name="hashes"/>.</summary>
     public static async Task<NodePicture> TakeAsync(
         ApiClient client,
         IEnumerable<long> hashes,
@@ -48,7 +47,7 @@ public sealed class NodePicture
     public void AddHash(long revision, long hash, long compacted) =>
         Add($"hashkv {revision}: {hash}, compacted {compacted}");
 
-    // 3.4 leaves out who refuses.
+    // etcd 3.4 omits the "etcdserver: " prefix.
     public void AddHashError(long revision, string error) =>
         Add($"hashkv {revision}: {error.Replace("etcdserver: ", "", StringComparison.Ordinal)}");
 
@@ -68,7 +67,7 @@ public sealed class NodePicture
 
     public void AddAlarm(ulong member, string alarm) => Add($"alarm {alarm} of {member}");
 
-    /// <summary>How a value is shown: long ones by their hash.</summary>
+    /// <summary>Formats a value. Long values are replaced by their hash.</summary>
     public static string ValueText(ReadOnlySpan<byte> value) =>
         value.Length > LongValueMin
             ? LongValueText(value.Length, Convert.ToHexStringLower(SHA256.HashData(value)))
@@ -88,7 +87,7 @@ public sealed class NodePicture
             $"{what}\nmissing:{Some(missing)}\nadded:{Some(added)}");
     }
 
-    /// <summary>Like <see cref="MustEqual"/>, where less was recorded than can be asked.</summary>
+    /// <summary>Like <see cref="MustEqual"/>, but for a recording that covers only part of the state.</summary>
     public void MustContain(NodePicture expected, string what)
     {
         string[] missing = [.. expected._lines.Except(_lines)];
@@ -165,7 +164,7 @@ public sealed class NodePicture
             var request = new AuthRoleGetRequest { Role = name };
             AuthRoleGetResponse role = await client.CallAsync<AuthRoleGetResponse>("Auth/RoleGet", request);
 
-            // Versions differ in what they show of the role that may do everything.
+            // etcd versions report the root role's permissions differently.
             AddRole(name, name == "root" ? [] : role.Perm.Select(PermissionText));
         }
     }

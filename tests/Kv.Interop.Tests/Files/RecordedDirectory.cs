@@ -12,7 +12,7 @@ public sealed class RecordedDirectory(string archive, string? subject = null) : 
 
     public string Path => _folder["m1.etcd"];
 
-    /// <summary>The settings under which the directory was written, at addresses of this test.</summary>
+    /// <summary>The settings that the directory was written with, but listening on this test's addresses.</summary>
     public NodeSettings Settings => new(Path)
     {
         Token = "fixture-token",
@@ -25,7 +25,7 @@ public sealed class RecordedDirectory(string archive, string? subject = null) : 
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>Names itself to a member that wants to know who asks; one that does not, need not know.</summary>
+    /// <summary>Logs in if authentication is enabled.</summary>
     public static async Task LogInAsync(ApiClient client, string name, string password)
     {
         try

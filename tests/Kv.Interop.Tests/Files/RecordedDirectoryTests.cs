@@ -5,10 +5,10 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Files;
 
-/// <summary>Data directories that real etcd servers of four versions left behind, orderly or killed.</summary>
+/// <summary>Opens data directories that four etcd versions left after a clean shutdown or a kill.</summary>
 public sealed class RecordedDirectoryTests
 {
-    /// <summary>Archive, recording, and where in it the state after a restart stands.</summary>
+    /// <summary>The archive, its recording, and the section of the recording with the state after a restart.</summary>
     public static TheoryData<string, string, string> Directories
     {
         get
@@ -30,7 +30,7 @@ public sealed class RecordedDirectoryTests
         }
     }
 
-    /// <summary>Those that a 3.5 can open.</summary>
+    /// <summary>The directories that etcd 3.5 can open.</summary>
     public static TheoryData<string, string, string> OldDirectories =>
         [.. Directories.Where(row => string.CompareOrdinal(row.Data.Item1, "3.6") < 0)];
 
@@ -39,7 +39,7 @@ public sealed class RecordedDirectoryTests
     public Task Ours_opens_what_etcd_left(string archive, string recording, string place) =>
         OpenAsync(NodeProgram.Ours, archive, recording, place);
 
-    /// <summary>Shows that the comparison is right.</summary>
+    /// <summary>Validates the comparison against etcd.</summary>
     [Theory]
     [MemberData(nameof(OldDirectories))]
     public Task Etcd_opens_what_etcd_left(string archive, string recording, string place) =>

@@ -2,11 +2,11 @@ using System.Text.Json;
 
 namespace Kv.Interop.Tests.Files;
 
-/// <summary>What the real server that wrote a fixture told of its store; see the README of
-/// <c>tests/fixtures/files</c>.</summary>
+/// <summary>The state reported by the etcd that wrote a fixture; see the README in <c>tests/fixtures/files</c>.
+/// </summary>
 public sealed class RecordedState(JsonElement fields)
 {
-    /// <summary>The revisions for which HashKV was asked, 0 among them.</summary>
+    /// <summary>The revisions at which HashKV was recorded, including 0.</summary>
     public IReadOnlyList<long> Hashes => [0, .. ComparedHashes().Select(hash => Number(hash, "revision"))];
 
     public IReadOnlyList<long> Dumps => [.. Items("dumps").Select(dump => Number(dump, "revision"))];
@@ -38,7 +38,7 @@ public sealed class RecordedState(JsonElement fields)
         return picture;
     }
 
-    // 3.4 refuses the compacted revision itself.
+    // etcd 3.4 rejects HashKV at the compacted revision.
     private IEnumerable<JsonElement> ComparedHashes()
     {
         long compacted = Number(fields, "compact_revision");

@@ -1,4 +1,4 @@
 namespace Kv.Interop.Tests.Files;
 
-/// <summary>What tools tell of a snapshot file; the total of keys is counted differently from 3.6 on.</summary>
+/// <summary>The output of <c>snapshot status</c>. etcd 3.6 and later count total keys differently.</summary>
 public sealed record SnapshotStatus(uint Hash, long Revision, long TotalKey, long TotalSize);

@@ -5,7 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Files;
 
-/// <summary>Snapshot files go from ours to etcd's tools and back.</summary>
+/// <summary>Exchanges snapshot files between kv-node and etcd's tools, in both directions.</summary>
 public sealed class SnapshotTests
 {
     public static TheoryData<string> Recorded => ["3.4.23", "3.5.30", "3.6.13", "3.7.1"];
@@ -22,7 +22,7 @@ public sealed class SnapshotTests
     public Task Ours_restores_what_was_saved_from_ours() =>
         SaveAndRestoreAsync(NodeProgram.Ours, SnapshotTool.Ours, NodeProgram.Ours);
 
-    /// <summary>Shows that the comparison is right.</summary>
+    /// <summary>Validates the comparison against etcd.</summary>
     [Fact]
     public Task Etcd_restores_what_was_saved_from_etcd() =>
         SaveAndRestoreAsync(NodeProgram.Etcd35, SnapshotTool.Etcdutl35, NodeProgram.Etcd35);

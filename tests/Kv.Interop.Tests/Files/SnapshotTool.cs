@@ -3,7 +3,7 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Files;
 
-/// <summary>A program that knows snapshot files: etcdutl, an older etcdctl, or ours.</summary>
+/// <summary>A program that handles snapshot files: etcdutl, an older etcdctl, or kv-node.</summary>
 public sealed record SnapshotTool(string Name, string File)
 {
     public static SnapshotTool Etcdutl35 => new("etcdutl 3.5.30", EtcdRelease.V35.Etcdutl);
@@ -14,7 +14,6 @@ public sealed record SnapshotTool(string Name, string File)
 
     public override string ToString() => Name;
 
-    /// <summary>What the tool says of a file.</summary>
     public async Task<SnapshotStatus> StatusAsync(string path)
     {
         ProgramRun run = await RunAsync("snapshot", "status", path, "-w", "json");

@@ -4,8 +4,8 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Files;
 
-/// <summary>Gives a store a bit of everything that its files can hold: versions, deletes, empty and long values, keys
-/// of any bytes, transactions, leases, two compactions, users and roles.</summary>
+/// <summary>Writes every kind of data that a store can hold: versions, deletes, empty and long values, binary keys,
+/// transactions, leases, two compactions, users and roles.</summary>
 public sealed class Workload(ApiClient client)
 {
     private const long LeaseOfTwo = 0x1111;
@@ -13,12 +13,12 @@ public sealed class Workload(ApiClient client)
     private const long LeaseTtl = 1_000_000;
     private const int LongValueBytes = 100_000;
 
-    /// <summary>Revisions worth comparing after <see cref="RunAsync"/>: the last compacted one, those beside it, and
-    /// the last.</summary>
+    /// <summary>Sample revisions to compare after <see cref="RunAsync"/>, from the compacted one to the current one.
+    /// </summary>
     public static IReadOnlyList<long> Revisions(long current, long compacted) =>
         [compacted, compacted + 1, (compacted + current) / 2, current - 1, current];
 
-    /// <summary>Does it all and returns the last compacted revision.</summary>
+    /// <summary>Runs the workload and returns the last compacted revision.</summary>
     public async Task<long> RunAsync()
     {
         for (int round = 0; round < 3; round++)
@@ -52,7 +52,8 @@ public sealed class Workload(ApiClient client)
         return last;
     }
 
-    /// <summary>Puts more, quickly, so that the log is ahead of the page file when the process is killed.</summary>
+    /// <summary>Sends a burst of puts, so that the WAL is ahead of the database file when the process is killed.
+    /// </summary>
     public async Task BurstAsync(int count)
     {
         for (int index = 0; index < count; index++)

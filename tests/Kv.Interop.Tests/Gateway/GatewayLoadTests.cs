@@ -10,7 +10,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Gateway;
 
-/// <summary>What those who speak JSON can make a node hold of its memory: no more than others can.</summary>
+/// <summary>JSON gateway clients must not be able to pin more of a node's memory than gRPC clients.</summary>
 public sealed class GatewayLoadTests
 {
     private const string Held = "kv_node_bytes_in_flight";

@@ -9,8 +9,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Gateway;
 
-/// <summary>The JSON gateway, beyond what was recorded of it: calls that go on, who may call, over what. Where etcd can
-/// do the same, it must.</summary>
+/// <summary>Tests the JSON gateway beyond the recordings: streaming, authorization and transports. The tests also run
+/// against etcd where it has the feature.</summary>
 public sealed class GatewayTests
 {
     private const string Put = """{"key":"YQ==","value":"MQ=="}""";

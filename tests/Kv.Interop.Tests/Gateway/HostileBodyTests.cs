@@ -7,10 +7,10 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Gateway;
 
-/// <summary>Bodies that nobody sends who means well: each gets its status, and the node stays.</summary>
+/// <summary>Sends malformed request bodies. Each must get an HTTP status, and the node must keep running.</summary>
 public sealed class HostileBodyTests
 {
-    private const string Surprise = "unexpected exception while handling"; // what the node says of faults of its own
+    private const string Surprise = "unexpected exception while handling"; // logged for internal errors
     private const int Rounds = 2000;
 
     [Fact]

@@ -6,8 +6,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Gateway;
 
-/// <summary>The gateway by WebSocket: a text for each request, and one for each answer. Where etcd can do the same, it
-/// must.</summary>
+/// <summary>Tests the gateway over WebSocket, with one text message per request and response. The tests also run
+/// against etcd where it has the feature.</summary>
 public sealed class WebSocketTests
 {
     private const string Create = """{"create_request":{"key":"YQ==","watch_id":"7"}}""";

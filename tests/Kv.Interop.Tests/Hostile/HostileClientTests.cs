@@ -8,8 +8,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Hostile;
 
-/// <summary>A whole node in the hands of clients that have gone wrong, or mean no good. They may get any answer or
-/// none; the node stays, serves others, and holds nothing of them.</summary>
+/// <summary>Runs broken and malicious clients against a node. They may get any response or none, but the node must keep
+/// serving other clients and leak no resources.</summary>
 public sealed class HostileClientTests
 {
     private const int Connections = 250;
@@ -21,7 +21,7 @@ public sealed class HostileClientTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>What our node says when something happened that nobody has thought of.</summary>
+    /// <summary>Log messages that indicate an internal error.</summary>
     private static readonly string[] Alarming = ["unexpected exception while handling", "stopping after a fatal error"];
 
     [Theory]
@@ -110,14 +110,14 @@ public sealed class HostileClientTests
                     socket.Send(frame);
             }
 
-            // Each of them ends, whatever it was; then those that only the client ends.
+            // Every call must finish, valid or not. Then send a watch, which only the client can end.
             new StreamEnds(socket).Await(CallsPerConnection);
             foreach (byte[] frame in requests.Watch((2 * CallsPerConnection) + 1))
                 socket.Send(frame);
         }
         catch (SocketException fault) when (IsOver(fault))
         {
-            // The node had enough.
+            // The node closed the connection.
         }
     }
 
@@ -130,7 +130,7 @@ public sealed class HostileClientTests
         }
         catch (SocketException fault) when (IsOver(fault))
         {
-            // The node had enough.
+            // The node closed the connection.
         }
     }
 

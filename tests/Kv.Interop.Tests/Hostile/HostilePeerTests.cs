@@ -8,15 +8,15 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Hostile;
 
-/// <summary>A cluster of ours that somebody writes to, while a member, or who takes its name, says what no sound member
-/// does. It goes on, with the same data everywhere, and nobody is ended by it.</summary>
+/// <summary>A broken or impersonated peer sends invalid messages to a cluster under write load. No member may crash or
+/// diverge, and writes must continue.</summary>
 public sealed class HostilePeerTests
 {
     private const int Writes = 40;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>What our node says when something happened that nobody has thought of.</summary>
+    /// <summary>Log messages that indicate an internal error.</summary>
     private static readonly string[] Alarming = ["unexpected exception while", "stopping after a fatal error"];
 
     [Fact]
@@ -42,8 +42,8 @@ public sealed class HostilePeerTests
         Assert.True(found.Sum() > 0, "nobody has noticed anything");
     }
 
-    /// <summary>In its place answers one that plays again what it once said, whole or cut off, or says nothing that
-    /// makes sense.</summary>
+    /// <summary>Replaces a member with a fake that replays its recorded traffic, whole or truncated, or sends garbage.
+    /// </summary>
     [Theory]
     [Seeds(1)]
     public async Task A_member_that_has_gone_mad_harms_nobody(int seed)
@@ -92,8 +92,8 @@ public sealed class HostilePeerTests
         }
     }
 
-    /// <summary>All that a member writes to a stream, from the head of the answer on, until the one whose stream it is
-    /// takes it back.</summary>
+    /// <summary>Records a member's peer stream, including the response headers, until the real peer reconnects and
+    /// takes it over.</summary>
     private static async Task<byte[]> RecordAsync(NodeSettings settings, string path, StatusResponse status)
     {
         using var client = new TcpClient();
@@ -110,7 +110,7 @@ public sealed class HostilePeerTests
         }
         catch (IOException)
         {
-            // So it was taken back.
+            // The real peer took over the stream.
         }
 
         return recorded.ToArray();

@@ -6,8 +6,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Hostile;
 
-/// <summary>Requests of every kind that a member answers without being changed for good, and what can be made of
-/// them by altering bytes: of the message, of its frame, or of the connection's opening.</summary>
+/// <summary>Generates requests of every kind that has no lasting effect on a member, and mutates bytes in the message,
+/// its frame or the connection preface.</summary>
 public sealed class HostileRequests(Random random)
 {
     private static readonly (string Path, IMessage Message)[] Sound =
@@ -37,10 +37,10 @@ public sealed class HostileRequests(Random random)
         ("/nothing/there", new RangeRequest { Key = Bytes("a") }),
     ];
 
-    /// <summary>The opening of a connection whose client takes large answers without being asked again.</summary>
+    /// <summary>A connection preface with a large window, so that the client need not send window updates.</summary>
     public static readonly byte[] Opening = RawHttp2.Opening(windowBytes: 16 * 1024 * 1024);
 
-    /// <summary>The frames of one call, of which one in four is sound.</summary>
+    /// <summary>The frames of one call. One call in four is valid.</summary>
     public IEnumerable<byte[]> Call(int stream)
     {
         (string path, IMessage message) = Sound[random.Next(Sound.Length)];
@@ -55,12 +55,12 @@ public sealed class HostileRequests(Random random)
         yield return RawHttp2.Frame(RawHttp2.Data, RawHttp2.EndStream, stream, body);
     }
 
-    /// <summary>The frames of one call, altered as the connection sees them: lengths, types, flags and compressed
-    /// headers too.</summary>
+    /// <summary>The frames of one call, mutated at the HTTP/2 level: lengths, types, flags and compressed headers.
+    /// </summary>
     public IEnumerable<byte[]> BrokenCall(int stream) =>
         Call(stream).Select(frame => random.Next(2) == 0 ? Altered(frame) : frame);
 
-    /// <summary>A stream of watch requests that the client ends by force, as nothing else would.</summary>
+    /// <summary>A watch stream that the client resets, because it would not end otherwise.</summary>
     public IEnumerable<byte[]> Watch(int stream)
     {
         byte[] create = new WatchRequest
@@ -73,7 +73,7 @@ public sealed class HostileRequests(Random random)
         yield return RawHttp2.Frame(RawHttp2.Reset, 0, stream, [0, 0, 0, 8]);
     }
 
-    /// <summary>The opening of a connection, altered, or cut off, or neither.</summary>
+    /// <summary>A valid, truncated or mutated connection preface.</summary>
     public byte[] ConnectionStart() => random.Next(3) switch
     {
         0 => Opening,
@@ -81,7 +81,7 @@ public sealed class HostileRequests(Random random)
         _ => Altered(Opening),
     };
 
-    /// <summary>A copy with one to three bytes changed, gone or new.</summary>
+    /// <summary>A copy with one to three bytes changed, removed or inserted.</summary>
     public byte[] Altered(byte[] bytes)
     {
         byte[] altered = [.. bytes];
@@ -102,7 +102,7 @@ public sealed class HostileRequests(Random random)
         return altered;
     }
 
-    /// <summary>Ends a connection as a client does that is killed, or politely.</summary>
+    /// <summary>Randomly resets the connection or closes it normally.</summary>
     public void Drop(Socket socket)
     {
         if (random.Next(2) == 0)

@@ -3,8 +3,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Hostile;
 
-/// <summary>What a member answers that has gone mad.</summary>
-/// <param name="recordings">What it once answered, by path, from the head on.</param>
+/// <summary>Generates the responses of a broken peer.</summary>
+/// <param name="recordings">The real peer's recorded responses, including headers, by path.</param>
 internal sealed class MadAnswers(Random random, IReadOnlyDictionary<string, byte[]> recordings)
 {
     private readonly Lock _gate = new();

@@ -3,9 +3,9 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Hostile;
 
-/// <summary>What a node holds of its machine's resources at one moment.</summary>
-/// <param name="MemoryBytes">Memory of its own: without what it has mapped of files.</param>
-/// <param name="Descriptors">Files and sockets that are open.</param>
+/// <summary>A node's resource usage at one moment.</summary>
+/// <param name="MemoryBytes">Anonymous resident memory, which excludes mapped files.</param>
+/// <param name="Descriptors">Open files and sockets.</param>
 public sealed record NodeCost(long MemoryBytes, int Descriptors)
 {
     private const string Anonymous = "RssAnon:";

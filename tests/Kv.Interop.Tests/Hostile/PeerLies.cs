@@ -5,9 +5,9 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Hostile;
 
-/// <summary>What anybody can post to a member who knows the ids of its cluster, in the name of another: messages that
-/// no sound member sends.</summary>
-/// <param name="Term">The cluster's.</param>
+/// <summary>Invalid Raft messages with a forged sender. Any client that knows the cluster and member IDs can post them.
+/// </summary>
+/// <param name="Term">The cluster's current term.</param>
 public sealed record PeerLies(ulong Cluster, ulong Term, ulong Leader)
 {
     private const int Propose = 2;
@@ -16,7 +16,7 @@ public sealed record PeerLies(ulong Cluster, ulong Term, ulong Leader)
     private const int Heartbeat = 8;
     private const ulong FarAhead = 1_000_000;
 
-    /// <summary>Posts everything there is to one member, and takes whatever it answers.</summary>
+    /// <summary>Posts all the messages to one member and ignores its responses.</summary>
     public async Task TellAsync(NodeProcess node, ulong to, ulong from)
     {
         byte[][] messages =
@@ -42,11 +42,11 @@ public sealed record PeerLies(ulong Cluster, ulong Term, ulong Leader)
         await PostAsync(node, "/raft", "garbage"u8.ToArray(), long.MaxValue, Cluster, from);
         await PostAsync(node, "/raft/snapshot", [0x7f, .. new byte[7]], null, Cluster, from);
 
-        // Of a leader that nobody has elected: all will have to elect another.
+        // A heartbeat from an unelected leader with a higher term forces a new election.
         await PostAsync(node, "/raft", Message(Heartbeat, to, from, Term + 1, commit: FarAhead), null, Cluster, from);
     }
 
-    /// <param name="length">What is said of the body; null to say what is true.</param>
+    /// <param name="length">A false Content-Length; null for the real one.</param>
     private static async Task PostAsync(
         NodeProcess node, string path, byte[] body, long? length, ulong cluster, ulong from)
     {
@@ -62,15 +62,15 @@ public sealed record PeerLies(ulong Cluster, ulong Term, ulong Leader)
             await connection.WriteAsync(Encoding.ASCII.GetBytes(head));
             await connection.WriteAsync(body);
             if (length > body.Length)
-                client.Client.Shutdown(SocketShutdown.Send); // the rest does not come
+                client.Client.Shutdown(SocketShutdown.Send); // the rest is never sent
             while (await connection.ReadAsync(new byte[4096]) > 0)
             {
-                // Whatever it says.
+                // Discard the response.
             }
         }
         catch (IOException)
         {
-            // It has had enough.
+            // The node closed the connection.
         }
     }
 

@@ -7,12 +7,11 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Hostile;
 
-/// <summary>Requests that no decent client sends, to a real etcd and to ours: both refuse them, or do not, in the same
-/// way. Where a message cannot be read, only the code and the beginning of the text are compared: what follows is from
-/// the library that read it.</summary>
+/// <summary>Sends invalid requests to etcd and kv-node, which must respond alike. For unparsable messages only the code
+/// and the message prefix are compared, because the rest comes from the protobuf library.</summary>
 public sealed class RefusalTests
 {
-    /// <summary>What etcd 3.5 says of a message that it cannot read, and what later ones do.</summary>
+    /// <summary>The errors for an unparsable message in etcd 3.5 and in later versions.</summary>
     private static readonly string[] Unreadable =
         ["grpc: error unmarshalling request: ", "grpc: failed to unmarshal the received message"];
 
@@ -78,8 +77,8 @@ public sealed class RefusalTests
         ("no such method", "KV/Nothing", []),
     ];
 
-    /// <summary>What etcd dies of, or passes over: 3.5 of the target, which later ones refuse as here, and 3.7.1 of the
-    /// action.</summary>
+    /// <summary>Requests that crash etcd or that it ignores. An unknown sort target crashes 3.5 (later versions reject
+    /// it, as kv-node does), and an unknown action crashes 3.7.1.</summary>
     private static IEnumerable<(string What, string Method, byte[] Body)> Deadly =>
     [
         Of("an unknown order", "KV/Range", new RangeRequest

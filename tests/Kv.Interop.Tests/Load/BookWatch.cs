@@ -6,8 +6,8 @@ using Mvccpb;
 
 namespace Kv.Interop.Tests.Load;
 
-/// <summary>Watches all keys there are, and has each revision written down. It has to be told of each once, and in
-/// order. When its member leaves it goes on at the next one from where it was, as clientv3 does.</summary>
+/// <summary>Watches all keys and records each revision, which must arrive exactly once and in order. If its member
+/// leaves, it resumes on the next member, as clientv3 does.</summary>
 internal sealed class BookWatch : IAsyncDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
@@ -19,7 +19,7 @@ internal sealed class BookWatch : IAsyncDisposable
     private readonly Task _running;
     private long _next;
 
-    /// <param name="number">Of the member that it begins with.</param>
+    /// <param name="number">The index of the first member to connect to.</param>
     public BookWatch(RevisionBook book, KnownMembers members, int number)
     {
         _book = book;
@@ -29,10 +29,10 @@ internal sealed class BookWatch : IAsyncDisposable
         _running = Task.Run(RunAsync);
     }
 
-    /// <summary>The last revision that it was told of.</summary>
+    /// <summary>The last revision received.</summary>
     public long Seen => Interlocked.Read(ref _next) - 1;
 
-    /// <summary>How many streams it took.</summary>
+    /// <summary>The number of streams opened.</summary>
     public int Streams { get; private set; }
 
     public async ValueTask DisposeAsync()

@@ -6,9 +6,8 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Load;
 
-/// <summary>Several clients at once that use all of a cluster, beside a lease that is kept alive all the time. While it
-/// lasts members may lead, come and go; in the end nothing that any client was told contradicts what another
-/// was.</summary>
+/// <summary>Runs concurrent clients and a continuously renewed lease against a cluster while leaders and members
+/// change. At the end, all responses must be consistent with each other.</summary>
 internal sealed class ClusterLoad : IAsyncDisposable
 {
     private const int Clients = 6;
@@ -16,7 +15,7 @@ internal sealed class ClusterLoad : IAsyncDisposable
     private const int RevisionsKept = 100;
     private const int OutOfRange = 11;
 
-    // As clientv3 renews it: three times in its life.
+    // The lease is renewed three times per TTL, as in clientv3.
     private const long KeptTtl = 12;
     private static readonly TimeSpan Renewal = TimeSpan.FromSeconds(KeptTtl / 3);
 
@@ -44,7 +43,7 @@ internal sealed class ClusterLoad : IAsyncDisposable
 
     public RevisionBook Book { get; }
 
-    /// <summary>The first begins with the first member, and so on.</summary>
+    /// <summary>Watch number n starts on member number n.</summary>
     public IReadOnlyList<BookWatch> Watches { get; }
 
     public int Answered => _clients.Sum(client => client.Answered);
@@ -59,7 +58,7 @@ internal sealed class ClusterLoad : IAsyncDisposable
         return new ClusterLoad(members, new RevisionBook(first.Header.Revision), lease.ID, watches, seed);
     }
 
-    /// <summary>Lets it go on for this long; ends at once if a client gives up.</summary>
+    /// <summary>Runs the load for this long. Throws immediately if a client fails.</summary>
     public async Task GoOnAsync(TimeSpan time)
     {
         long start = Stopwatch.GetTimestamp();
@@ -72,8 +71,8 @@ internal sealed class ClusterLoad : IAsyncDisposable
         }
     }
 
-    /// <summary>Has the cluster give up most of the history that watchers were told of already.</summary>
-    /// <returns>A later revision.</returns>
+    /// <summary>Compacts most of the history that all watchers have received.</summary>
+    /// <returns>A revision written after the compaction.</returns>
     public async Task<long> CompactAsync()
     {
         long revision = Watches.Min(watch => watch.Seen) - RevisionsKept;
@@ -87,15 +86,15 @@ internal sealed class ClusterLoad : IAsyncDisposable
         }
         catch (ApiException refusal) when (refusal.Code == OutOfRange)
         {
-            // It was asked twice, as the first answer got lost.
+            // Already compacted: the first response was lost and the request was retried.
         }
 
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("compacted") };
         return (await Members.AskAsync<PutResponse>(0, "KV/Put", put)).Header.Revision;
     }
 
-    /// <summary>Stops, waits until what was to expire has, and watchers were told of all; then judges what everybody
-    /// was told.</summary>
+    /// <summary>Stops the load, waits for leases to expire and watchers to catch up, then verifies all responses.
+    /// </summary>
     public async Task MustHaveBeenRightAsync()
     {
         await _stop.CancelAsync();

@@ -4,9 +4,9 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Load;
 
-/// <summary>What a client may be refused with while leaders and members change, each with the reason why that is no
-/// failure: it says that nobody can answer now, and to ask again. clientv3 repeats reads that are refused as
-/// Unavailable, and hands it on for writes, which may have been done. Anything else is a request that failed.</summary>
+/// <summary>The transient errors allowed during leader and membership changes, each with a justification. Any other
+/// error fails the test. On Unavailable, clientv3 retries reads but returns the error for writes, which may have been
+/// applied.</summary>
 internal static class Excuses
 {
     private const int Unknown = 2;
@@ -32,8 +32,7 @@ internal static class Excuses
         (Unknown, "raft: stopped", true, "the member was removed; etcd does not translate it"),
     ];
 
-    /// <param name="isLeaving">Whether the member is being removed: such a one may be gone before it has
-    /// answered.</param>
+    /// <param name="isLeaving">Whether the member is being removed, and so may exit before it responds.</param>
     public static bool Cover(NodeProgram program, Exception fault, bool isLeaving) => fault switch
     {
         ApiException { Code: < 0 } => isLeaving,

@@ -6,19 +6,19 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Load;
 
-/// <summary>The members that clients know. Who is refused asks the next one, as clientv3 does; what the refusals were
-/// is counted, and each has to be excused.</summary>
+/// <summary>The endpoints that load clients use. After an error a client tries the next member, as clientv3 does.
+/// Errors are counted, and each must be on the list of allowed errors.</summary>
 internal sealed class KnownMembers : IDisposable
 {
     private const int NotFound = 5;
     private const int OutOfRange = 11;
 
-    // Longer than a member takes to give a request up: 5 s and two election timeouts.
+    // Longer than a member's request timeout, which is 5 s plus two election timeouts.
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(12);
 
     private static readonly TimeSpan RefusalsMax = TimeSpan.FromSeconds(30);
 
-    // As clientv3 waits before it repeats a request.
+    // clientv3's retry delay.
     private static readonly TimeSpan Backoff = TimeSpan.FromMilliseconds(25);
 
     private readonly ConcurrentDictionary<NodeProcess, ApiClient> _clients = new();
@@ -33,18 +33,18 @@ internal sealed class KnownMembers : IDisposable
             Add(member);
     }
 
-    /// <summary>What was refused, how often.</summary>
+    /// <summary>The errors and their counts.</summary>
     public string Refusals => string.Join('\n', _failures.Select(each => $"FAILED {each.Value} x {each.Key}")
         .Concat(_excused.Select(each => $"{each.Value} x {each.Key}")));
 
     public void Add(NodeProcess member) => _clients.TryAdd(member, new ApiClient(member.Url));
 
-    /// <summary>It is about to be removed. Clients go on asking it until nobody answers there any more.</summary>
+    /// <summary>Marks a member as about to be removed. Clients keep using it until it stops responding.</summary>
     public void ExpectToLeave(NodeProcess member) => _leaving.TryAdd(member, true);
 
-    /// <summary>Asks one member after the other, until one answers. That there is no such lease, or that a revision was
-    /// compacted already, is an answer too, and thrown.</summary>
-    /// <param name="first">Which of them is asked first.</param>
+    /// <summary>Tries the members in turn until one responds. "Lease not found" and "compacted" errors are thrown
+    /// without a retry.</summary>
+    /// <param name="first">The index of the first member to try.</param>
     public async Task<T> AskAsync<T>(int first, string method, IMessage request)
         where T : IMessage<T>, new()
     {
@@ -69,7 +69,7 @@ internal sealed class KnownMembers : IDisposable
         }
     }
 
-    /// <summary>One of those that are there, by its place among their names.</summary>
+    /// <summary>Picks a remaining member by its index in name order.</summary>
     public NodeProcess Pick(int number)
     {
         NodeProcess[] there = [.. _clients.Keys.Where(member => !_gone.ContainsKey(member))
@@ -77,7 +77,7 @@ internal sealed class KnownMembers : IDisposable
         return there[number % there.Length];
     }
 
-    /// <summary>Notes how a request of a client failed.</summary>
+    /// <summary>Records a request error as either allowed or a failure.</summary>
     public void Judge(NodeProcess member, string method, Exception fault)
     {
         bool isExcused = Excuses.Cover(member.Program, fault, _leaving.ContainsKey(member));

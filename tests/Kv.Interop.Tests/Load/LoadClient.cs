@@ -6,8 +6,8 @@ using Mvccpb;
 
 namespace Kv.Interop.Tests.Load;
 
-/// <summary>A client that does one thing after the other, of all that clients do with keys and leases, at any member.
-/// What it is answered goes into the book, to be compared with what watchers are told.</summary>
+/// <summary>A client that runs a sequential mix of key and lease operations on random members. Its responses are
+/// recorded for comparison with the watch events.</summary>
 internal sealed class LoadClient(int number, KnownMembers members, RevisionBook book, Random random)
 {
     public const string Expiring = "expiring/";
@@ -15,7 +15,7 @@ internal sealed class LoadClient(int number, KnownMembers members, RevisionBook 
     private const int Keys = 100;
     private const int NotFound = 5;
 
-    // The shortest that etcd grants with an election timeout of one second.
+    // etcd's minimum TTL for an election timeout of one second.
     private const long ShortestTtl = 2;
     private const long LongTtl = 600;
 
@@ -75,7 +75,7 @@ internal sealed class LoadClient(int number, KnownMembers members, RevisionBook 
         NoteFound(answer.Header.Revision, key, answer);
     }
 
-    // Puts two keys if the first is as this client last saw it; otherwise looks at it, for the next time.
+    // Puts two keys if the first is unchanged since this client last saw it; otherwise reads it for the next attempt.
     private async Task SwapAsync(string key, string other)
     {
         long before = book.Acknowledged;
@@ -107,7 +107,7 @@ internal sealed class LoadClient(int number, KnownMembers members, RevisionBook 
             book.Fail($"{key} is at {compared} as compared, and the comparison failed: {answer}");
     }
 
-    // Granted here, kept alive and looked at there: all go to the leader.
+    // Grants, renews and queries the lease through random members, which all forward to the leader.
     private async Task UseLeaseAsync()
     {
         LeaseGrantResponse granted =
@@ -136,7 +136,7 @@ internal sealed class LoadClient(int number, KnownMembers members, RevisionBook 
         }
         catch (ApiException refusal) when (refusal.Code == NotFound)
         {
-            // It was asked twice, as the first answer got lost.
+            // Already revoked: the first response was lost and the request was retried.
         }
     }
 
@@ -152,7 +152,7 @@ internal sealed class LoadClient(int number, KnownMembers members, RevisionBook 
         catch (ApiException refusal)
             when (refusal.Code == NotFound && Stopwatch.GetElapsedTime(start).TotalSeconds >= ShortestTtl)
         {
-            // Whoever leads had changed, and the put come too late.
+            // A leader change delayed the put until the lease had expired.
         }
     }
 

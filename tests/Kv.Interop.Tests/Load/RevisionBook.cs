@@ -3,9 +3,8 @@ using Mvccpb;
 
 namespace Kv.Interop.Tests.Load;
 
-/// <summary>What each revision changed, as the watchers of several members are told: the first to tell of a revision
-/// has it written down, the others have to tell the same. In the end all that clients were answered has to follow from
-/// it.</summary>
+/// <summary>Records the events of each revision. The first watcher to report a revision defines it, and watchers on
+/// other members must report the same. At the end, every client response is checked against this history.</summary>
 internal sealed class RevisionBook(long first)
 {
     private const int FaultsMax = 20;
@@ -17,10 +16,10 @@ internal sealed class RevisionBook(long first)
     private readonly Stopwatch _pausing = Stopwatch.StartNew();
     private long _acknowledged = first - 1;
 
-    /// <summary>Of the first change.</summary>
+    /// <summary>The revision of the first change.</summary>
     public long First => first;
 
-    /// <summary>The latest revision that any client was told. Who asks after that must not be told of less.</summary>
+    /// <summary>The highest revision that any client has seen. A later request must not return a lower one.</summary>
     public long Acknowledged
     {
         get
@@ -30,10 +29,10 @@ internal sealed class RevisionBook(long first)
         }
     }
 
-    /// <summary>For how long no client was told of anything new.</summary>
+    /// <summary>The longest time in which no client saw a new revision.</summary>
     public TimeSpan LongestPause { get; private set; }
 
-    /// <summary>A watcher, which is told of all revisions one after the other, was told of this one.</summary>
+    /// <summary>Records a revision that a watcher received. Each watcher must report all revisions in order.</summary>
     public void Tell(string watcher, long revision, Event[] changes)
     {
         lock (_gate)
@@ -46,7 +45,7 @@ internal sealed class RevisionBook(long first)
         }
     }
 
-    /// <summary>A client was told that at this revision a key had this value, or none.</summary>
+    /// <summary>Records the value, or absence, of a key that a client saw at this revision.</summary>
     public void Note(long revision, string key, KeyValue? found)
     {
         lock (_gate)
@@ -63,7 +62,7 @@ internal sealed class RevisionBook(long first)
         }
     }
 
-    /// <summary>Goes through all changes, and looks at each revision whether what was said of it is so.</summary>
+    /// <summary>Replays all changes and checks the clients' observations at each revision.</summary>
     public void MustBeTrue()
     {
         lock (_gate)

@@ -4,12 +4,12 @@ using Kv.Server.Configuration;
 
 namespace Kv.Interop.Tests.Names;
 
-/// <summary>The flags of a real etcd, as its own help names them.</summary>
+/// <summary>Checks kv-node against the flags in a real etcd's help text.</summary>
 public sealed class EtcdHelpTests
 {
     private static readonly Regex FlagLine = new("^  --([a-z0-9-]+)(?: '?([^'\n]*)'?)?$", RegexOptions.Multiline);
 
-    // Defaults that are otherwise here: what is safer, or what etcd 3.7 has.
+    // Flags for which kv-node has a different default, either a safer one or that of etcd 3.7.
     private static readonly string[] OtherDefaults =
     [
         "snapshot-count", "pre-vote", "v2-deprecation", "discovery-fallback", "tls-min-version", "data-dir",

@@ -6,10 +6,10 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Names;
 
-/// <summary>The node under etcd's names, as a manifest made for etcd starts it.</summary>
+/// <summary>Starts kv-node under etcd's program names, as a manifest written for etcd would.</summary>
 public sealed class EtcdNameTests : IDisposable
 {
-    // Of the flags of kubeadm's static pod, those that changed their names: until 1.33, and since.
+    // The flags of kubeadm's static pod that were renamed: the forms used up to 1.33, and after it.
     private static readonly string[] Older =
         ["--experimental-initial-corrupt-check=true", "--experimental-watch-progress-notify-interval=5s"];
 

@@ -28,7 +28,7 @@ public sealed class KeptLeases : IAsyncDisposable
         return leases;
     }
 
-    /// <summary>A lease that nobody keeps, with a key.</summary>
+    /// <summary>Grants a lease with one key, without keeping it alive.</summary>
     public async Task<long> GrantAsync(string key)
     {
         LeaseGrantResponse granted =
@@ -38,7 +38,7 @@ public sealed class KeptLeases : IAsyncDisposable
         return granted.ID;
     }
 
-    /// <summary>Whether the keeping came through every time, and all leases live.</summary>
+    /// <summary>Asserts that every keep-alive succeeded and that no lease expired.</summary>
     public async Task MustLiveAsync()
     {
         await _stop.CancelAsync();
@@ -80,7 +80,7 @@ public sealed class KeptLeases : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // It is enough.
+            // Stopped.
         }
     }
 }

@@ -10,14 +10,14 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Overload;
 
-/// <summary>Four times as many requests as a cluster can do. How long, and how much of the maximum must be left, the
-/// environment may say: <c>tests/Kv.Benchmarks/overload.sh</c> does.</summary>
+/// <summary>Sends four times the load that a cluster can handle. Environment variables can set the duration and the
+/// share of peak throughput that must remain; see <c>tests/Kv.Benchmarks/overload.sh</c>.</summary>
 [Collection(MeasuredCollection.Name)]
 public sealed class OverloadTests
 {
     private const int ValueBytes = 256;
     private const int Connections = 20;
-    private const int OpenMax = 1000; // of each
+    private const int OpenMax = 1000; // per connection
     private const double Factor = 4;
     private const long MemoryMax = 1L << 30;
 
@@ -39,7 +39,7 @@ public sealed class OverloadTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
             [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours],
-            "--unsafe-no-fsync", // the work is the processor's then, and not at the mercy of a shared disk
+            "--unsafe-no-fsync", // CPU-bound, so a shared disk cannot skew the result
             "--quota-backend-bytes", $"{8L << 30}");
         NodeProcess leader = await LeaderAsync(cluster);
         double changes = await LeaderChangesAsync(leader);
@@ -54,7 +54,7 @@ public sealed class OverloadTests
         Goodput left = await overload;
         long memory = NodeCost.Of(leader).MemoryBytes;
 
-        // What else the machine does may have changed meanwhile.
+        // Measure the peak again, because other load on the machine may have changed.
         Goodput after = await MeasureAsync(leader, double.PositiveInfinity, openMax: 50, Measured);
         double ratio = left.DonePerSecond / Math.Min(best.DonePerSecond, after.DonePerSecond);
         TestContext.Current.TestOutputHelper?.WriteLine(string.Create(

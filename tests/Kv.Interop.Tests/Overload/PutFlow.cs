@@ -6,8 +6,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Overload;
 
-/// <summary>Puts on one connection, at a pace that does not wait for the answers as long as there are not too many to
-/// wait for.</summary>
+/// <summary>Sends puts on one connection at a fixed rate without waiting for responses, up to a limit on requests in
+/// flight.</summary>
 public sealed class PutFlow : IAsyncDisposable
 {
     private const string Path = "/etcdserverpb.KV/Put";
@@ -29,10 +29,10 @@ public sealed class PutFlow : IAsyncDisposable
     private long _ended;
     private long _done;
 
-    /// <param name="node">Where to.</param>
-    /// <param name="message">The put.</param>
-    /// <param name="perSecond">How many to begin in a second; infinite is as many as are let.</param>
-    /// <param name="openMax">How many may wait for their answers at once.</param>
+    /// <param name="node">The node's address.</param>
+    /// <param name="message">The serialized put.</param>
+    /// <param name="perSecond">The request rate; infinity for no limit.</param>
+    /// <param name="openMax">The maximum number of requests in flight.</param>
     public PutFlow(IPEndPoint node, byte[] message, double perSecond, int openMax)
     {
         _perSecond = perSecond;
@@ -48,12 +48,12 @@ public sealed class PutFlow : IAsyncDisposable
 
     public long Sent => Volatile.Read(ref _sent);
 
-    /// <summary>Calls that were answered with what they asked for.</summary>
+    /// <summary>The number of successful calls.</summary>
     public long Done => Volatile.Read(ref _done);
 
     public long Refused => Volatile.Read(ref _ended) - Done;
 
-    /// <summary>Waits until so much has come of it; the test fails if that takes too long.</summary>
+    /// <summary>Waits for a condition, and fails the test on timeout.</summary>
     public async Task UntilAsync(Func<bool> condition, TimeSpan within)
     {
         using var timer = new PeriodicTimer(Tick);
@@ -103,7 +103,7 @@ public sealed class PutFlow : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // It is enough.
+            // Stopped.
         }
     }
 
@@ -133,7 +133,7 @@ public sealed class PutFlow : IAsyncDisposable
         }
         catch (Exception closed) when (closed is SocketException or ObjectDisposedException)
         {
-            // By us.
+            // The test closed the connection.
         }
     }
 
@@ -154,7 +154,7 @@ public sealed class PutFlow : IAsyncDisposable
         return length - offset;
     }
 
-    // Who is refused gets a status and nothing else.
+    // A rejected call has a status but no DATA frame.
     private void Count(byte type, byte flags, int payload)
     {
         Assert.NotEqual(RawHttp2.GoAway, type);

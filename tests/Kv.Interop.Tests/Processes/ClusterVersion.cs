@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>A fresh member serves before it has agreed with itself on the version of the cluster; what is compared
-/// with recordings waits for that.</summary>
+/// <summary>Waits for the cluster version. A new member serves before it is set, but comparisons with recordings need
+/// it.</summary>
 public static class ClusterVersion
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
@@ -21,7 +21,7 @@ public static class ClusterVersion
             JsonNode version = JsonNode.Parse(page)!;
             string? cluster = (string?)version["etcdcluster"];
 
-            // 3.5 does not tell a storage version.
+            // etcd 3.5 reports no storage version.
             bool stored = version["storage"] is null || (string?)version["storage"] == cluster;
             if (cluster != "not_decided" && stored)
                 return;

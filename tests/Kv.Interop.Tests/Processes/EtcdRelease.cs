@@ -2,14 +2,14 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>A real etcd of one version with its tools. 3.4.23 is the one that the machine's package
-/// <c>etcd-server</c> installs; the others are fetched by <c>tests/tools/get-etcd.sh VERSION</c>.</summary>
+/// <summary>An etcd release and its tools. 3.4.23 comes from the <c>etcd-server</c> system package;
+/// <c>tests/tools/get-etcd.sh VERSION</c> downloads the others.</summary>
 public sealed record EtcdRelease(string Version, string Folder)
 {
     public static readonly EtcdRelease V34 = new("3.4.23", "/usr/bin");
     public static readonly EtcdRelease V35 = Cached("3.5.30");
 
-    /// <summary>Forgets in its page file that a learner was promoted, as all from 3.5.1 to 3.5.19 do.</summary>
+    /// <summary>Does not persist learner promotions in its database file, a bug in 3.5.1 to 3.5.19.</summary>
     public static readonly EtcdRelease V3516 = Cached("3.5.16");
 
     public string Etcd => Tool("etcd");

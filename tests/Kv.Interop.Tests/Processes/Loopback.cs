@@ -3,8 +3,8 @@ using System.Net.Sockets;
 
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>Addresses of 127/8 that nobody else on this machine uses: the process id picks the network, a counter the
-/// host, the system the port.</summary>
+/// <summary>Allocates unused addresses in 127/8. The process ID selects the subnet, a counter the host, and the OS the
+/// port.</summary>
 public static class Loopback
 {
     private const int HostsMax = 250;

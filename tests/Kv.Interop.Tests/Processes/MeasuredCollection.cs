@@ -1,6 +1,6 @@
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>Tests that measure time run one after the other and beside nothing else.</summary>
+/// <summary>Timing-sensitive tests, which run serially and never alongside other tests.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public static class MeasuredCollection
 {

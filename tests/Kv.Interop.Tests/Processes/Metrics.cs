@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>Reads what a node says about itself at <c>/metrics</c>.</summary>
+/// <summary>Reads a node's <c>/metrics</c>.</summary>
 public static class Metrics
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
@@ -22,8 +22,7 @@ public static class Metrics
         return null;
     }
 
-    /// <summary>Waits until a metric has a value. When it does not come to it, the test fails with the one it
-    /// has.</summary>
+    /// <summary>Waits until a metric has the given value. On timeout, fails the test with the actual value.</summary>
     public static async Task WaitForAsync(Uri node, string name, double wanted)
     {
         using var timer = new PeriodicTimer(Interval);

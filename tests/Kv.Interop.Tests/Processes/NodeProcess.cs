@@ -2,8 +2,7 @@ using System.Diagnostics;
 
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>A node that runs as a process of its own: ours or a real etcd. What it prints is kept for the message of
-/// the test that fails.</summary>
+/// <summary>A running kv-node or etcd process. Its output is captured for failure messages.</summary>
 public sealed class NodeProcess : IAsyncDisposable
 {
     private const string ReadyLine = "ready to serve client requests";
@@ -35,10 +34,10 @@ public sealed class NodeProcess : IAsyncDisposable
 
     public bool HasExited => _process.HasExited;
 
-    /// <summary>What it printed, on both streams; the middle may be left out.</summary>
+    /// <summary>The combined stdout and stderr; the middle may be omitted.</summary>
     public string Output => _output.Text;
 
-    /// <summary>Starts the node and leaves the waiting to the caller.</summary>
+    /// <summary>Starts the node without waiting for it to serve.</summary>
     public static NodeProcess Launch(NodeProgram program, NodeSettings settings)
     {
         var start = new ProcessStartInfo(program.File, settings.Arguments)
@@ -70,7 +69,8 @@ public sealed class NodeProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a node that is expected to give up; returns it ended, or the test fails.</summary>
+    /// <summary>Starts a node that is expected to exit, and returns the exited process. Fails the test if it serves
+    /// instead.</summary>
     public static async Task<NodeProcess> StartToFailAsync(NodeProgram program, NodeSettings settings)
     {
         NodeProcess node = Launch(program, settings);
@@ -86,21 +86,21 @@ public sealed class NodeProcess : IAsyncDisposable
 
     public int ExitCode => _process.ExitCode;
 
-    /// <summary>Waits until the node prints a line with <paramref name="text"/>; false if it ends or the time is over
-    /// before that.</summary>
+    /// <summary>Waits for an output line containing <paramref name="text"/>. Returns false if the node exits or the
+    /// wait times out.</summary>
     public Task<bool> SaysAsync(string text, TimeSpan within) => _output.SaysAsync(text, within);
 
-    /// <summary>The same for any line that <paramref name="isIt"/> accepts.</summary>
+    /// <summary>Waits for an output line that matches <paramref name="isIt"/>.</summary>
     public Task<bool> SaysAsync(Predicate<string> isIt, TimeSpan within) => _output.SaysAsync(isIt, within);
 
-    /// <summary>Asks it to stop, and waits until it has.</summary>
+    /// <summary>Sends SIGTERM and waits for the process to exit.</summary>
     public async Task StopAsync()
     {
         await SendAsync("TERM");
         await WaitForExitAsync();
     }
 
-    /// <summary>Ends it as a power failure of the process would: no code of it runs any more.</summary>
+    /// <summary>Sends SIGKILL, so that no shutdown code runs.</summary>
     public async Task KillAsync()
     {
         _process.Kill();
@@ -126,7 +126,7 @@ public sealed class NodeProcess : IAsyncDisposable
         static bool IsStopped(string status) => status.Contains("State:\tT", StringComparison.Ordinal);
     }
 
-    /// <summary>Waits until it ends of itself; the test fails if it does not.</summary>
+    /// <summary>Waits for the process to exit on its own, and fails the test on timeout.</summary>
     public async Task WaitForExitAsync()
     {
         try

@@ -1,11 +1,11 @@
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>What a <see cref="NodeProcess"/> runs: a real etcd, or ours. Both take etcd's flags, so no test needs to
-/// know which it has before it.</summary>
+/// <summary>The executable of a <see cref="NodeProcess"/>: etcd or kv-node. Both accept etcd's flags, so tests can use
+/// either.</summary>
 public sealed record NodeProgram(string Name, string File)
 {
-    /// <summary>Ours, as built with these tests; <c>KV_NODE</c> names another build, such as what is
-    /// published.</summary>
+    /// <summary>The kv-node built with these tests. Set <c>KV_NODE</c> to use another build, such as the published one.
+    /// </summary>
     public static readonly NodeProgram Ours = new(
         "kv-node",
         Environment.GetEnvironmentVariable("KV_NODE") ?? Path.Combine(AppContext.BaseDirectory, "kv-node"));

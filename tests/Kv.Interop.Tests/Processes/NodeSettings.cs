@@ -1,12 +1,12 @@
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>How a member is started, a lone one unless said otherwise. The ids of cluster and member follow from the
-/// advertised peer address and the token, so two programs given the same settings must take the same ids.</summary>
+/// <summary>A member's startup settings; by default it is a one-member cluster. Cluster and member IDs derive from the
+/// advertised peer address and the token, so equal settings must give equal IDs in etcd and kv-node.</summary>
 public sealed record NodeSettings(string DataDirectory)
 {
     public string Name { get; init; } = "m1";
 
-    /// <summary>Addresses of their own, so that no test meets another's node.</summary>
+    /// <summary>Unique by default, so that tests never reach each other's nodes.</summary>
     public string ClientAddress { get; init; } = Loopback.NextAddress();
 
     public string PeerAddress { get; init; } = Loopback.NextAddress();
@@ -15,25 +15,25 @@ public sealed record NodeSettings(string DataDirectory)
 
     public string PeerScheme { get; init; } = "http";
 
-    /// <summary>Where others find it.</summary>
+    /// <summary>The advertised peer URL.</summary>
     public string PeerUrl => $"{PeerScheme}://{AdvertisedPeerAddress ?? PeerAddress}";
 
-    /// <summary>What others are told, where it must differ from where the node listens.</summary>
+    /// <summary>The address to advertise, if it differs from the listen address.</summary>
     public string? AdvertisedClientAddress { get; init; }
 
     public string? AdvertisedPeerAddress { get; init; }
 
     public string Token { get; init; } = "golden";
 
-    /// <summary>The members of its cluster as flags have them; itself alone if null.</summary>
+    /// <summary>The --initial-cluster value; null for only this member.</summary>
     public string? InitialCluster { get; init; }
 
-    /// <summary>Whether the cluster is there already.</summary>
+    /// <summary>Whether the member joins an existing cluster.</summary>
     public bool IsJoining { get; init; }
 
     public IReadOnlyList<string> Extra { get; init; } = [];
 
-    /// <summary>Variables it gets besides those of the tests.</summary>
+    /// <summary>Additional environment variables.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
     public IReadOnlyList<string> Arguments

@@ -2,8 +2,8 @@ using System.Diagnostics;
 
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>Collects the lines that a process prints and wakes who waits for one. Keeps the first and the last lines
-/// only: what went wrong stands at one of the ends.</summary>
+/// <summary>Collects a process's output and lets tests wait for a line. Keeps only the first and last lines, where
+/// errors usually appear.</summary>
 public sealed class ProcessOutput
 {
     private const int HeadMax = 200;
@@ -33,11 +33,12 @@ public sealed class ProcessOutput
         }
     }
 
-    /// <summary>Whether a line with <paramref name="text"/> has come, or comes in time.</summary>
+    /// <summary>Whether a line containing <paramref name="text"/> was printed, or is printed within the timeout.
+    /// </summary>
     public Task<bool> SaysAsync(string text, TimeSpan within) =>
         SaysAsync(line => line.Contains(text, StringComparison.Ordinal), within);
 
-    /// <summary>Whether such a line has come, or comes in time.</summary>
+    /// <summary>Whether a matching line was printed, or is printed within the timeout.</summary>
     public async Task<bool> SaysAsync(Predicate<string> isIt, TimeSpan within)
     {
         Task<bool> said;

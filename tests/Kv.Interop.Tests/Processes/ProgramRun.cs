@@ -2,8 +2,8 @@ using System.Diagnostics;
 
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>A command that ran to its end, and what it said. One that has not ended within
-/// <see cref="TimeMax"/> is killed, and its exit code is null.</summary>
+/// <summary>A finished command and its output. A command that exceeds <see cref="TimeMax"/> is killed and has a null
+/// exit code.</summary>
 public sealed record ProgramRun(string Command, int? ExitCode, string Output, string Errors)
 {
     public static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(60);
@@ -37,7 +37,7 @@ public sealed record ProgramRun(string Command, int? ExitCode, string Output, st
         return new ProgramRun(command, ended ? process.ExitCode : null, await output, await errors);
     }
 
-    /// <summary>The run itself if it succeeded; otherwise the test fails with what the program said.</summary>
+    /// <summary>Returns this run if it succeeded; otherwise fails the test with its output.</summary>
     public ProgramRun MustSucceed()
     {
         Assert.True(Succeeded, ToString());
@@ -59,7 +59,7 @@ public sealed record ProgramRun(string Command, int? ExitCode, string Output, st
         }
         catch (IOException)
         {
-            // A program that does not read its input may be gone by now.
+            // The program may have exited without reading its input.
         }
     }
 

@@ -9,15 +9,15 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Sessions;
 
-/// <summary>The same session with etcdctl to three etcds and to three of ours: word for word the same answers. Both get
-/// the same addresses, one after the other, and so must choose the same ids.</summary>
+/// <summary>Runs the same etcdctl session against three etcd members and three kv-node members, and expects identical
+/// output. Both clusters use the same addresses in turn, so they must choose the same IDs.</summary>
 public sealed class ClusterSessionTests
 {
     private const int QuotaBytes = 1024 * 1024;
 
     private static readonly IReadOnlyList<SessionStep> Script = Read("cluster");
 
-    // Members are only added to a cluster whose connections have held for 5 s.
+    // A member can be added only after the peer connections have been up for 5 s.
     private static readonly TimeSpan AgeMin = TimeSpan.FromSeconds(6);
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class ClusterSessionTests
         return await player.PlayAsync(script);
     }
 
-    // Left beside the tests for whoever wants to read what a session looks like.
+    // Saves the transcript next to the test binaries for manual inspection.
     private static void Keep(string name, IReadOnlyList<string> blocks)
     {
         string folder = Directory.CreateDirectory(Path.Combine(AppContext.BaseDirectory, "played")).FullName;

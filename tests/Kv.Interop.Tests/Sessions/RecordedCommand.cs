@@ -3,11 +3,11 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Interop.Tests.Sessions;
 
-/// <summary>One command of <c>tests/fixtures/wire/etcdctl-3.7.1.txt</c> and what etcdctl 3.7.1 said to it.
+/// <summary>One command in <c>tests/fixtures/wire/etcdctl-3.7.1.txt</c>, with the output of etcdctl 3.7.1.
 /// <code>
 /// ### 14
 /// $ etcdctl put foo bar
-/// --- stdin        (only where it has input)
+/// --- stdin        (only if it has input)
 /// --- exit 0
 /// --- stdout
 /// OK

@@ -1,6 +1,6 @@
 namespace Kv.Interop.Tests.Sessions;
 
-/// <summary>The recorded commands that are not compared, and why. They are run all the same, for what they do to the
+/// <summary>The recorded commands whose output is not compared, with reasons. They still run because they change the
 /// store.</summary>
 public static class RecordedExclusions
 {
@@ -9,7 +9,7 @@ public static class RecordedExclusions
     private const string Usage = "etcdctl 3.5 has another help text";
     private const string Enforcement = "nobody is asked yet who he is";
 
-    /// <summary>Where etcdctl 3.5.30 itself differs from 3.7.1.</summary>
+    /// <summary>Commands for which etcdctl 3.5.30 differs from 3.7.1.</summary>
     public static readonly IReadOnlyDictionary<int, string> OfClient = new Dictionary<int, string>
     {
         [1] = "the client's own version",
@@ -29,13 +29,13 @@ public static class RecordedExclusions
         [169] = "asks nobody",
     };
 
-    /// <summary>Where a server of 3.5.30 differs from one of 3.7.1.</summary>
+    /// <summary>Commands for which etcd 3.5.30 differs from 3.7.1.</summary>
     public static readonly IReadOnlyDictionary<int, string> OfEtcd35 = new Dictionary<int, string>
     {
         [145] = "3.5 asks who wants to know the status of authentication",
     };
 
-    /// <summary>What waits for authentication to be enforced: from its enabling to the status after its end.</summary>
+    /// <summary>Commands excluded for kv-node; currently none.</summary>
     public static readonly IReadOnlyDictionary<int, string> OfOurs =
         Enumerable.Range(144, 0).ToDictionary(number => number, _ => Enforcement);
 }

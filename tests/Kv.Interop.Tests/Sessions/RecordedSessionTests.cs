@@ -4,7 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Sessions;
 
-/// <summary>What etcdctl 3.7.1 was told by a member of 3.7.1, etcdctl 3.5.30 is told by ours.</summary>
+/// <summary>Replays a session recorded with etcdctl and etcd 3.7.1, using etcdctl 3.5.30 against kv-node.</summary>
 public sealed class RecordedSessionTests
 {
     private const string RecordedClient = "127.0.0.1:26020";
@@ -13,7 +13,7 @@ public sealed class RecordedSessionTests
     [Fact]
     public Task Ours_answers_as_recorded() => ReplayAsync(NodeProgram.Ours, RecordedExclusions.OfOurs);
 
-    /// <summary>Shows that the replay itself is right: a real etcd passes it too, where its version allows.</summary>
+    /// <summary>Validates the replay against etcd, apart from version differences.</summary>
     [Fact]
     public Task Etcd_answers_as_recorded() =>
         ReplayAsync(NodeProgram.Etcd35, RecordedExclusions.OfEtcd35);
@@ -64,13 +64,13 @@ public sealed class RecordedSessionTests
         string text = $"exit {exitCode}\n{output}--- errors\n{errors}";
         string plain = Common(SessionText.Plain(text));
 
-        // Members stand in the order of their ids, and a learner's is chance.
+        // Members are listed by ID, and a learner's ID varies between runs.
         if (command.Command.Contains("member", StringComparison.Ordinal))
             plain = string.Join('\n', plain.Split('\n').Order(StringComparer.Ordinal));
         return $"{command.Number}: $ {command.Command}\n{plain}";
     }
 
-    // Both clients' ways of drawing a table, and what a server chooses: ids of leases and of an added learner.
+    // Normalizes the two etcdctl versions' table borders, and the lease and learner IDs that the server chooses.
     private static string Common(string text)
     {
         text = Regex.Replace(text, "[┌┬┐├┼┤└┴┘]", "+").Replace('─', '-').Replace('│', '|');

@@ -3,7 +3,7 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Sessions;
 
-/// <summary>A command of a session that runs beside the others, such as a watch.</summary>
+/// <summary>A background command of a session, such as a watch.</summary>
 public sealed class RunningCommand : IDisposable
 {
     private static readonly TimeSpan LinesMax = TimeSpan.FromSeconds(30);
@@ -44,11 +44,11 @@ public sealed class RunningCommand : IDisposable
         await _process.StandardInput.FlushAsync();
     }
 
-    /// <summary>Waits for that many lines in all; gives up after a time: the comparison shows what came.</summary>
+    /// <summary>Waits for this many lines in total. A timeout is not an error here; the later comparison shows the
+    /// difference.</summary>
     public Task WaitForLinesAsync(int count) => IsEnoughAsync(lines => lines.Count >= count, LinesMax);
 
-    /// <summary>Waits for a line that starts so, wherever it stands: a client that tries again may say that before.
-    /// </summary>
+    /// <summary>Waits for a line with this prefix at any position, because retry messages may precede it.</summary>
     public async Task WaitForLineAsync(string start)
     {
         bool isThere = await IsEnoughAsync(
@@ -57,7 +57,7 @@ public sealed class RunningCommand : IDisposable
             Assert.Fail($"no line starts with \"{start}\":\n{string.Join('\n', Lines)}");
     }
 
-    /// <summary>Does what Ctrl-C would: the command ends in its own way.</summary>
+    /// <summary>Sends SIGINT, as Ctrl-C would.</summary>
     public Task InterruptAsync() => ProgramRun.StartAsync("/bin/kill", ["-INT", $"{_process.Id}"]);
 
     /// <summary>Ends the command, and returns what it printed.</summary>
@@ -76,7 +76,7 @@ public sealed class RunningCommand : IDisposable
         _process.Dispose();
     }
 
-    // What it has printed up to now.
+    // The output so far.
     private IReadOnlyList<string> Lines
     {
         get
@@ -115,7 +115,7 @@ public sealed class RunningCommand : IDisposable
     {
         lock (_gate)
         {
-            // What a client logs when it is ended is chance.
+            // Skip the client's log lines, which vary when it is killed.
             if (line is null || line.StartsWith("{\"level\":", StringComparison.Ordinal))
                 return;
             _lines.Add(line);

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Kv.Interop.Tests.Sessions;
 
-/// <summary>Compares two lists of blocks, and tells of the first few that differ.</summary>
+/// <summary>Compares two lists of output blocks and reports the first few differences.</summary>
 public static class SessionDifference
 {
     private const int ShownMax = 25;

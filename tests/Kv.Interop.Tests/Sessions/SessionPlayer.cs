@@ -4,14 +4,14 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Sessions;
 
-/// <summary>Plays a session with one etcdctl against one node, and returns a block of text for each command: what was
-/// run, how it ended, what it said.</summary>
+/// <summary>Runs an etcdctl session against one node. Returns a block of text per command, with its command line, exit
+/// code and output.</summary>
 public sealed class SessionPlayer(
     string etcdctl, string endpoint, string folder, IReadOnlyDictionary<string, string>? known = null) : IDisposable
 {
     private const string WatchersMetric = "etcd_debugging_mvcc_watcher_total";
 
-    // An id of 16 hexadecimal digits has more in decimal.
+    // An ID with 16 hexadecimal digits has more than 16 decimal digits.
     private const int DecimalDigitsMin = 17;
 
     private readonly Dictionary<string, string> _names =
@@ -81,14 +81,14 @@ public sealed class SessionPlayer(
         AddBlock($"{step.Line}: $ {step.Command}", step.IsUnordered ? Sorted(Unexpand(text)) : text);
     }
 
-    // What a line consists of, too: some are lists.
+    // Also sorts the items within a line, because some lines are lists.
     private static string Sorted(string text) => string.Join('\n', SessionText.Plain(text)
         .Split(['\n', ',', '{', '}', '[', ']', '"'], StringSplitOptions.RemoveEmptyEntries)
         .Order(StringComparer.Ordinal));
 
     private void AddBlock(string title, string text) => _blocks.Add($"{title}\n{SessionText.Plain(Unexpand(text))}");
 
-    // By a flag and not by a variable: etcdctl takes both for a contradiction.
+    // Pass the endpoint as a flag, because etcdctl fails if both the flag and the environment variable are set.
     private IReadOnlyList<string> Words(string command)
     {
         IReadOnlyList<string> words = SessionScript.Words(Expand(command));
@@ -103,8 +103,8 @@ public sealed class SessionPlayer(
         return text;
     }
 
-    // The output shows what the server chose under its name, in both forms that a number takes: lease ids are
-    // hexadecimal in text and decimal in JSON.
+    // Replaces server-chosen values with their variable names. Handles both bases, because lease IDs are hexadecimal in
+    // text and decimal in JSON.
     private string Unexpand(string text)
     {
         foreach ((string name, string value) in _names)

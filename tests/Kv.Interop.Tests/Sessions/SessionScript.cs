@@ -31,7 +31,7 @@ public static class SessionScript
         return steps;
     }
 
-    /// <summary>The words of a command, as a shell takes them; it knows no escapes and no expansions.</summary>
+    /// <summary>Splits a command into words like a shell, but without escapes or expansions.</summary>
     public static IReadOnlyList<string> Words(string command)
     {
         var words = new List<string>();

@@ -1,12 +1,12 @@
 namespace Kv.Interop.Tests.Sessions;
 
-/// <summary>One line of a session, with the lines that belong to it.</summary>
+/// <summary>One step of a session script, including its continuation lines.</summary>
 public abstract record SessionStep(int Line)
 {
     /// <summary><c>$ put foo bar</c>: runs a command to its end.</summary>
     public sealed record Run(int Line, string Command, string Input, Capture? Capture) : SessionStep(Line)
     {
-        /// <summary><c>~ endpoint health</c>: what it prints comes in any order.</summary>
+        /// <summary><c>~ endpoint health</c>: the output may be in any order.</summary>
         public bool IsUnordered { get; init; }
     }
 
@@ -19,14 +19,14 @@ public abstract record SessionStep(int Line)
     /// <summary><c>? w 3</c>: waits until a running command has printed that many lines in all.</summary>
     public sealed record Await(int Line, string Name, int Lines) : SessionStep(Line);
 
-    /// <summary><c>@ 2</c>: waits until the node serves that many watchers, so that none misses what comes;
-    /// <c>@ 2 ${E2}</c> until the one at that endpoint does.</summary>
+    /// <summary><c>@ 2</c>: waits until the node has that many watchers, so that none misses later events. <c>@ 2
+    /// ${E2}</c> checks the node at that endpoint.</summary>
     public sealed record Watchers(int Line, int Count, string Endpoint) : SessionStep(Line);
 
-    /// <summary><c>! w</c>: ends a running command; what it printed is part of the session's output.</summary>
+    /// <summary><c>! w</c>: stops a running command and adds its output to the transcript.</summary>
     public sealed record End(int Line, string Name) : SessionStep(Line);
 }
 
-/// <summary>Takes what the group of a pattern matched in the output, such as a lease's id that the server chose, as a
-/// name for later commands. In the output the name stands for it.</summary>
+/// <summary>Saves a regex group from a command's output, such as a lease ID, as a variable for later commands. The
+/// transcript shows the variable's name instead of the value.</summary>
 public sealed record Capture(string Name, string Pattern);

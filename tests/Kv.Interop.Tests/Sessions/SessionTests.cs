@@ -4,8 +4,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Sessions;
 
-/// <summary>The same session with etcdctl to a real etcd and to ours: word for word the same answers. Both get the same
-/// addresses, one after the other, and so must choose the same ids.</summary>
+/// <summary>Runs the same etcdctl session against etcd and kv-node, and expects identical output. Both use the same
+/// addresses in turn, so they must choose the same IDs.</summary>
 public sealed class SessionTests
 {
     private static readonly IReadOnlyList<SessionStep> Script =
@@ -55,7 +55,7 @@ public sealed class SessionTests
         return await player.PlayAsync(Script);
     }
 
-    // Left beside the tests for whoever wants to read what a session looks like.
+    // Saves the transcript next to the test binaries for manual inspection.
     private static void Keep(string name, IReadOnlyList<string> blocks)
     {
         string folder = Directory.CreateDirectory(Path.Combine(AppContext.BaseDirectory, "played")).FullName;

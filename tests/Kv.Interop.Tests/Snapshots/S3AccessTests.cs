@@ -7,7 +7,8 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Interop.Tests.Snapshots;
 
-/// <summary>Limited S3 services, limited permissions, and each way to authenticate. The proxy also plays STS.</summary>
+/// <summary>Tests S3 services with missing features, limited permissions, and each authentication method. The proxy
+/// also acts as STS.</summary>
 public sealed class S3AccessTests : IAsyncLifetime
 {
     private const string Key = "demo/nightly.db";

@@ -10,9 +10,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Interop.Tests.Snapshots;
 
-/// <summary>Stands before a store and passes on what it is asked and what it answers, or does not: some requests are
-/// refused as by a store that is overloaded, some are cut before they arrive, some after they had their effect, and
-/// some answers break off half-way.</summary>
+/// <summary>A proxy in front of an S3 server that injects faults: overload errors, connections cut before or after a
+/// request takes effect, and truncated responses.</summary>
 internal sealed class S3FaultProxy : IAsyncDisposable
 {
     private const int ChunkBytes = 16 * 1024;
@@ -54,16 +53,16 @@ internal sealed class S3FaultProxy : IAsyncDisposable
     /// <summary>Answers a request instead of the store, unless it returns null.</summary>
     public Func<HttpRequest, Task<IResult?>> Intercept { get; set; } = _ => Task.FromResult<IResult?>(null);
 
-    /// <summary>Of a hundred requests, how many something befalls.</summary>
+    /// <summary>The percentage of requests that get a fault.</summary>
     public int FaultPercent { get; set; }
 
-    /// <summary>What the ETag of every answer is; null for what the store says.</summary>
+    /// <summary>Overrides the ETag of every response; null keeps the server's.</summary>
     public string? Etag { get; set; }
 
-    /// <summary>Is asked about every request before it is passed on.</summary>
+    /// <summary>Called before each request is forwarded.</summary>
     public Func<HttpRequest, Task> OnRequest { get; set; } = _ => Task.CompletedTask;
 
-    /// <summary>What befell which request, in order.</summary>
+    /// <summary>The log of requests and their injected faults.</summary>
     public List<string> Story { get; } = [];
 
     /// <param name="certificate">Issues a certificate for the proxy's host; null for plain HTTP.</param>
@@ -142,7 +141,7 @@ internal sealed class S3FaultProxy : IAsyncDisposable
     {
         HttpRequest asked = context.Request;
 
-        // As it came: what is escaped how, and for which host it is, is part of what was signed.
+        // Forward the request unchanged, because its escaping and host are part of the signature.
         string target = context.Features.Get<IHttpRequestFeature>()!.RawTarget;
         using var request = new HttpRequestMessage(new HttpMethod(asked.Method), target);
         if (asked.ContentLength is > 0)

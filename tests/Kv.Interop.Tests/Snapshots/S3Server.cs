@@ -6,7 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Snapshots;
 
-/// <summary>A <see cref="S3rver"/>, and what is in it.</summary>
+/// <summary>An <see cref="S3rver"/> with helpers to inspect its objects.</summary>
 public sealed class S3Server : IDisposable
 {
     private readonly S3rver _store;
@@ -29,7 +29,7 @@ public sealed class S3Server : IDisposable
 
     public static async Task<S3Server> StartAsync() => new(await S3rver.StartAsync());
 
-    /// <summary>Bytes of an object; null if there is none.</summary>
+    /// <summary>An object's size in bytes; null if it does not exist.</summary>
     public async Task<long?> SizeOfAsync(string key)
     {
         try
@@ -42,7 +42,7 @@ public sealed class S3Server : IDisposable
         }
     }
 
-    /// <summary>Puts an object there as somebody else.</summary>
+    /// <summary>Uploads an object as an unrelated client would.</summary>
     public Task PutAsync(string key, string text) => _client.PutObjectAsync(new PutObjectRequest
     {
         BucketName = S3rver.Bucket,

@@ -10,18 +10,18 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Interop.Tests.Snapshots;
 
-/// <summary><c>snapshot take</c>, <c>restore --from</c> and <c>delete</c>, as pods of the operator run them, at a store
-/// that speaks S3 and does not always answer.</summary>
+/// <summary>Runs <c>snapshot take</c>, <c>restore --from</c> and <c>delete</c> against an unreliable S3 server, as the
+/// operator's pods do.</summary>
 public sealed class S3Tests(ITestOutputHelper output)
 {
     private const string Key = "prod/space/demo/nightly.db";
     private const string Url = $"s3://{S3rver.Bucket}/{Key}";
     private const int FaultPercent = 15;
 
-    // The Job of the operator makes as many pods.
+    // The same number of attempts as the operator's Job.
     private const int AttemptsMax = 4;
 
-    // Some more than two parts of an upload.
+    // Slightly more than two parts of a multipart upload.
     private const int Values = 20;
     private const int ValueBytes = 1 << 20;
 
@@ -74,14 +74,13 @@ public sealed class S3Tests(ITestOutputHelper output)
         proxy.FaultPercent = FaultPercent;
 
         ProgramRun taken = await TakeAsync(proxy.Url, folder, node);
-        await TryAsync(() => DeleteAsync(proxy.Url)); // nothing is there that is ours to delete
+        await TryAsync(() => DeleteAsync(proxy.Url)); // no object of ours to delete
 
         Assert.False(taken.Succeeded, taken.ToString());
         Assert.Equal("Dear reader,", await server.ReadAsync(Key));
     }
 
-    /// <summary>At the second part of the upload, and again at its completion, the moment before the store hears of
-    /// it.</summary>
+    /// <summary>Kills the process just before the server receives the second part or the completion request.</summary>
     [Theory]
     [InlineData("partNumber=2")]
     [InlineData("uploadId=")]
@@ -116,7 +115,7 @@ public sealed class S3Tests(ITestOutputHelper output)
             if (!isIt)
                 return;
             reached.TrySetResult();
-            await new TaskCompletionSource().Task.WaitAsync(isDead.Token); // and so it never arrives
+            await new TaskCompletionSource().Task.WaitAsync(isDead.Token); // the request never reaches the server
         }
     }
 
@@ -144,7 +143,7 @@ public sealed class S3Tests(ITestOutputHelper output)
         Assert.All([unknown, missing, lost, anonymous], run => Assert.Equal(1, run.ExitCode));
     }
 
-    /// <summary>The ETag is the store's own affair, and not of all stores an MD5.</summary>
+    /// <summary>An ETag is opaque; not all S3 services use an MD5 hash.</summary>
     [Fact]
     public async Task A_store_whose_etags_are_no_hashes_is_as_good_as_another()
     {
@@ -156,7 +155,7 @@ public sealed class S3Tests(ITestOutputHelper output)
         proxy.Etag = "\"version no. 7\"";
         proxy.OnRequest = request =>
         {
-            request.Headers.Remove("If-Match"); // the store does not know what it is called here
+            request.Headers.Remove("If-Match"); // the server does not know the fake ETag
             return Task.CompletedTask;
         };
 
@@ -183,7 +182,7 @@ public sealed class S3Tests(ITestOutputHelper output)
 
     private static JsonElement Json(ProgramRun run) => JsonDocument.Parse(run.Output).RootElement;
 
-    /// <summary>Again and again, as a Job does.</summary>
+    /// <summary>Retries as a Job does.</summary>
     private static async Task<ProgramRun> TryAsync(Func<Task<ProgramRun>> run)
     {
         for (int attempt = 1; ; attempt++)

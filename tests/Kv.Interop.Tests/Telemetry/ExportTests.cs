@@ -49,7 +49,7 @@ public sealed class ExportTests
         Assert.Empty(collector.Spans);
     }
 
-    /// <summary>With etcd's bounds, and what was measured since the node exports.</summary>
+    /// <summary>Exported histograms must have etcd's bucket bounds and all samples since the export started.</summary>
     [Fact]
     public async Task Histograms_are_exported_as_they_are_scraped()
     {
@@ -86,11 +86,11 @@ public sealed class ExportTests
         static bool IsOfPuts(string series) => series.Contains("op=\"Put\"", StringComparison.Ordinal);
     }
 
-    /// <summary>Nobody waits for a collector: not who writes, and not who ends the node.</summary>
+    /// <summary>A failing collector must delay neither writes nor shutdown.</summary>
     [Theory]
     [InlineData(CollectorMood.Hanging)]
     [InlineData(CollectorMood.Failing)]
-    [InlineData(null)] // there is none
+    [InlineData(null)] // no collector
     public async Task Writes_go_on_while_a_collector_takes_nothing_and_the_loss_is_told(CollectorMood? mood)
     {
         using var folder = new TempDirectory();
@@ -108,12 +108,12 @@ public sealed class ExportTests
 
         Assert.True(await node.SaysAsync("dropped telemetry", LineMax), node.Output);
         Assert.Equal(Puts, await Processes.Metrics.ReadAsync(node.Url, "etcd_mvcc_put_total"));
-        await node.StopAsync(); // fails if that takes long
+        await node.StopAsync(); // fails if shutdown is slow
         Assert.Contains("closed etcd server", node.Output);
         Assert.Equal(1, Count(node.Output, "\"what\":\"spans\""));
     }
 
-    /// <summary>The names of its threads, of which the kernel keeps 15 characters.</summary>
+    /// <summary>The node's thread names, which the kernel truncates to 15 characters.</summary>
     private static IEnumerable<string> ThreadsOf(NodeProcess node) =>
         Directory.GetDirectories($"/proc/{node.Id}/task").Select(task => File.ReadAllText($"{task}/comm"));
 

@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Telemetry;
 
-/// <summary>A collector of traces by gRPC.</summary>
+/// <summary>An OTLP/gRPC trace collector.</summary>
 internal sealed class GrpcCollector : IAsyncDisposable
 {
     private readonly GrpcServer _server = new(new GrpcServerOptions());
@@ -29,7 +29,7 @@ internal sealed class GrpcCollector : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
-    // The answer to all that could be taken is an empty message.
+    // An empty response means that all spans were accepted.
     private ValueTask<Status> Take(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
         foreach (CollectedSpan span in OtlpBody.Spans(request.ToArray()))

@@ -118,7 +118,7 @@ public sealed class TraceTests
         Assert.Empty(collector.Points);
     }
 
-    /// <summary>Those of etcd 3.5: the names of later ones are read just so.</summary>
+    /// <summary>Uses etcd 3.5's flag names; the later names are parsed the same way.</summary>
     [Fact]
     public async Task Flags_of_etcd_export_to_a_collector_by_gRPC()
     {

@@ -6,14 +6,14 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Telemetry;
 
-/// <summary>Calls that bring a trace with them, and the variables by which nodes export.</summary>
+/// <summary>Helpers that make traced calls and configure a node's telemetry export.</summary>
 internal static class TracedNode
 {
     public const string TraceId = "0af7651916cd43dd8448eb211c80319c";
     public const string SpanId = "b7ad6b7169203331";
     public const string Secret = "nobody-but-the-client-knows";
 
-    /// <summary>Exports at once, and in small pieces.</summary>
+    /// <summary>Environment variables that make the node export at short intervals.</summary>
     public static Dictionary<string, string> Variables(Uri collector) => new()
     {
         ["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector.ToString(),
@@ -30,8 +30,8 @@ internal static class TracedNode
         return settings with { Environment = all };
     }
 
-    /// <summary>Puts a secret under a secret.</summary>
-    /// <param name="flags">"01" if the client exports its trace, "00" if not; null if it has none.</param>
+    /// <summary>Puts a secret string as both key and value.</summary>
+    /// <param name="flags">The traceparent flags: "01" sampled, "00" not sampled, null for no trace.</param>
     public static async Task PutAsync(NodeProcess node, string? flags = "01", string traceId = TraceId)
     {
         using var grpc = new RawGrpc(node.Url);
@@ -44,7 +44,7 @@ internal static class TracedNode
         Assert.True(answer.Succeeded, answer.Detail);
     }
 
-    /// <summary>Looks for what <see cref="PutAsync"/> has put.</summary>
+    /// <summary>Reads the key written by <see cref="PutAsync"/>.</summary>
     public static async Task RangeAsync(
         NodeProcess node, bool isSerializable, string method = "Range", string traceId = TraceId)
     {

@@ -4,8 +4,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Tls;
 
-/// <summary>Users who are known by their certificates, in a cluster of ours and an etcd: whichever member they ask and
-/// whichever leads.</summary>
+/// <summary>Tests certificate authentication in a mixed kv-node and etcd cluster, through every member and with every
+/// leader.</summary>
 public sealed class CertificateUserTests : IDisposable
 {
     private const string Denied = "permission denied";
@@ -48,7 +48,7 @@ public sealed class CertificateUserTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    // A second port for clients, with TLS; the tests' own calls go on without.
+    // Adds a second client port with TLS. The test harness keeps using the plain one.
     private NodeSettings Secure(NodeSettings settings)
     {
         string host = settings.ClientAddress.Split(':')[0];

@@ -5,13 +5,13 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Tls;
 
-/// <summary>The files by which the members of a cluster know each other. Each has a certificate for where it lives,
-/// with a common name that all have.</summary>
+/// <summary>The peer TLS files of a cluster. Each member has a certificate for its own address, and all share one
+/// common name.</summary>
 internal sealed class PeerFiles : IDisposable
 {
     public const string CommonName = "member";
 
-    // Who connects within this machine does so from here, whatever it listens on.
+    // The source address of local connections, regardless of the sender's listen address.
     private const string Source = "127.0.0.1";
 
     private readonly TempDirectory _folder = new();
@@ -19,13 +19,13 @@ internal sealed class PeerFiles : IDisposable
 
     public PeerFiles() => Trust(Authority);
 
-    /// <summary>By which members are issued certificates.</summary>
+    /// <summary>The CA that issues member certificates.</summary>
     public TestAuthority Authority { get; set; } = new("peers");
 
-    /// <summary>Where those stand who are trusted.</summary>
+    /// <summary>The path of the trusted CA bundle.</summary>
     public string TrustedPath { get; set; } = "ca.crt";
 
-    /// <summary>Adds what makes a member speak TLS with the others.</summary>
+    /// <summary>Adds the peer TLS settings.</summary>
     public NodeSettings Complete(NodeSettings settings, params string[] flags)
     {
         string name = settings.Name;
@@ -42,14 +42,14 @@ internal sealed class PeerFiles : IDisposable
         };
     }
 
-    /// <summary>Gives every member a new certificate, by the authority of now.</summary>
+    /// <summary>Reissues every member's certificate from the current CA.</summary>
     public void IssueAgain()
     {
         foreach (string name in _members.Keys)
             Issue(name);
     }
 
-    /// <summary>Replaces those who are trusted, in one step.</summary>
+    /// <summary>Atomically replaces the trusted CA bundle.</summary>
     public void Trust(params IEnumerable<TestAuthority> authorities)
     {
         string path = _folder[TrustedPath];
@@ -57,7 +57,7 @@ internal sealed class PeerFiles : IDisposable
         File.Move(path + ".new", path, overwrite: true);
     }
 
-    /// <summary>Whether one who shows this is answered at the peer URL of a node.</summary>
+    /// <summary>Whether the node's peer port accepts this client certificate.</summary>
     public static async Task<bool> IsLetInAsync(NodeProcess node, TestCertificate? shown)
     {
         using var http = new HttpClient(new SocketsHttpHandler

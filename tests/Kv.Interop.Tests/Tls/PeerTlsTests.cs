@@ -5,7 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Tls;
 
-/// <summary>Members that speak TLS with each other, ours and real etcds.</summary>
+/// <summary>Tests peer TLS among kv-node and etcd members.</summary>
 public sealed class PeerTlsTests
 {
     private static readonly TimeSpan LoadMax = TimeSpan.FromSeconds(30);
@@ -79,8 +79,8 @@ public sealed class PeerTlsTests
         Assert.True(await node.SaysAsync("rejected connection on peer endpoint", Patience));
     }
 
-    /// <summary>Both authorities are trusted, then all show what the new one has issued, then the old one goes. Streams
-    /// go on meanwhile; a member that knows nothing of the old authority joins to prove that it is gone.</summary>
+    /// <summary>Rotates the CA: trust both, reissue all certificates, then drop the old CA. Existing streams stay open,
+    /// so a member that trusts only the new CA joins to prove that the rotation is complete.</summary>
     [Fact]
     public async Task Authorities_change_under_load_without_a_start_and_without_a_failed_write()
     {
@@ -94,7 +94,7 @@ public sealed class PeerTlsTests
 
         TestCertificate before = files.Authority.Issue(PeerFiles.CommonName);
         TestAuthority first = files.Authority;
-        files.Authority = new TestAuthority("peers"); // authorities that are renewed keep their names
+        files.Authority = new TestAuthority("peers"); // a renewed CA keeps its name
         files.Trust(first, files.Authority);
         TestCertificate after = files.Authority.Issue(PeerFiles.CommonName);
         await MustAllAsync(async node => await PeerFiles.IsLetInAsync(node, after));
@@ -125,7 +125,7 @@ public sealed class PeerTlsTests
         }
     }
 
-    // Granted at one, asked for at all: those who follow ask the leader.
+    // Grants a lease on one member and queries it on all, so that followers forward to the leader.
     private static async Task UseLeaseAsync(TestCluster cluster)
     {
         LeaseGrantResponse granted =

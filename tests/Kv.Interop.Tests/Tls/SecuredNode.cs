@@ -6,7 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Tls;
 
-/// <summary>A node that serves its clients by TLS, with an authority of its own, and etcdctl to call it.</summary>
+/// <summary>A node with client TLS and its own CA, plus helpers to call it with etcdctl.</summary>
 internal sealed class SecuredNode : IAsyncDisposable
 {
     public static readonly string[] DemandsClients = ["--client-cert-auth", "--trusted-ca-file", "ca.crt"];
@@ -21,7 +21,7 @@ internal sealed class SecuredNode : IAsyncDisposable
 
     public TestAuthority Authority { get; } = new();
 
-    /// <summary>What a certificate must be for the node to show it.</summary>
+    /// <summary>The required properties of the node's server certificate.</summary>
     public CertificateWishes Server { get; }
 
     public NodeSettings Settings { get; private set; }
@@ -31,7 +31,7 @@ internal sealed class SecuredNode : IAsyncDisposable
     /// <summary>The host that the node's certificate must be for.</summary>
     public string Host => Server.Hosts[0];
 
-    /// <summary>The full name of a file that is named without a folder.</summary>
+    /// <summary>The full path of a file in the node's folder.</summary>
     public string this[string name] => _folder[name];
 
     public static Task<SecuredNode> StartAsync(
@@ -46,7 +46,7 @@ internal sealed class SecuredNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Starts a node that is expected to give up, and returns when it has.</summary>
+    /// <summary>Starts a node that is expected to fail, and waits for it to exit.</summary>
     public static async Task<SecuredNode> StartToFailAsync(
         NodeProgram program, IEnumerable<string> flags, Action<SecuredNode> prepare)
     {
@@ -71,7 +71,7 @@ internal sealed class SecuredNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Makes a certificate known to etcdctl by its name.</summary>
+    /// <summary>Writes a certificate and key, so that etcdctl calls can use them by name.</summary>
     public void Write(string name, TestCertificate certificate) =>
         certificate.WriteTo(this[name + ".crt"], this[name + ".key"]);
 
@@ -82,16 +82,16 @@ internal sealed class SecuredNode : IAsyncDisposable
     public Task<ProgramRun> CallAsync(EtcdRelease release, string who, params string[] command) =>
         ProgramRun.StartAsync(release.Etcdctl, [.. Leading(who), .. command], environment: ForVersion3());
 
-    /// <summary>The same at an endpoint of the node's that is not the first.</summary>
+    /// <summary>Runs etcdctl against another endpoint of the node.</summary>
     public Task<ProgramRun> CallAtAsync(string endpoint, string who, params string[] command) =>
         ProgramRun.StartAsync(
             EtcdRelease.V35.Etcdctl, [.. Leading(who, endpoint), .. command], environment: ForVersion3());
 
-    /// <summary>A command that goes on, such as a watch.</summary>
+    /// <summary>Starts a long-running command, such as a watch.</summary>
     public RunningCommand Begin(string who, params string[] command) =>
         new(EtcdRelease.V35.Etcdctl, [.. Leading(who), .. command], ForVersion3());
 
-    /// <summary>What is answered to HTTP/1.1 by TLS.</summary>
+    /// <summary>Sends an HTTP/1.1 GET over TLS and returns the body.</summary>
     public Task<string> GetAsync(string who, string path) => GetAsync(who, new Uri(Process.Url, path));
 
     public async Task<string> GetAsync(string who, Uri url)
@@ -100,7 +100,7 @@ internal sealed class SecuredNode : IAsyncDisposable
         return await http.GetStringAsync(url);
     }
 
-    /// <summary>Calls by TLS with the certificate of that name.</summary>
+    /// <summary>Creates an HTTPS client with the named client certificate.</summary>
     public HttpClient Client(string who) => new(new SocketsHttpHandler
     {
         SslOptions = new SslClientAuthenticationOptions

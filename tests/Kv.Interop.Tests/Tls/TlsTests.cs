@@ -6,7 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Tls;
 
-/// <summary>etcdctl by TLS. Every test is run against etcd too, which shows that it asks for what etcd does.</summary>
+/// <summary>Tests etcdctl over TLS. The tests also run against etcd to confirm the expected behaviour.</summary>
 public sealed class TlsTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -84,7 +84,7 @@ public sealed class TlsTests
         await FailsAsync("bob", "permission denied", "get", "a");
         await FailsAsync("nobody", program.IsOurs ? "user name is empty" : "permission denied", "get", "a");
 
-        // A token goes before a certificate.
+        // A token takes precedence over a certificate.
         (await node.CallAsync("alice", "--user", "root:secret", "put", "a", "3")).MustSucceed();
         (await node.CallAsync("nobody", "--user", "root:secret", "put", "a", "4")).MustSucceed();
         await FailsAsync("alice", "authentication failed", "--user", "root:wrong", "get", "a");
@@ -176,7 +176,7 @@ public sealed class TlsTests
         await using SecuredNode node = await SecuredNode.StartAsync(program, []);
         (await node.CallAsync("", "put", "a", "1")).MustSucceed();
 
-        // Each is shown from the next handshake on.
+        // Each new certificate takes effect at the next handshake.
         await MustNotBeTrustedAsync(new TestAuthority("other").Issue("server", node.Server));
         await MustNotBeTrustedAsync(node.Authority.Issue("server", node.Server with { Hosts = ["127.9.9.9"] }));
         await MustNotBeTrustedAsync(node.Authority.Issue("server", node.Server with { End = TimeSpan.FromHours(-1) }));
@@ -193,7 +193,8 @@ public sealed class TlsTests
         }
     }
 
-    /// <summary>etcd 3.5 says the same, but only after it has said that it serves, and goes on without.</summary>
+    /// <summary>etcd 3.5 logs the same errors, but only after reporting that it is ready, and then keeps running.
+    /// </summary>
     [Fact]
     public async Task A_node_says_what_is_wrong_with_its_files_and_ends()
     {
@@ -211,13 +212,13 @@ public sealed class TlsTests
         }
     }
 
-    /// <summary>Step by step, as operators do it: both authorities are trusted, then all show what the new one has
-    /// issued, then the old one goes. Nobody is turned away on the way. etcd would have to be started again.</summary>
+    /// <summary>Rotates the CA: trust both, reissue all certificates, then drop the old CA. No call may fail. etcd
+    /// would need a restart for this.</summary>
     [Fact]
     public async Task Authorities_change_without_a_start_and_without_a_failed_call()
     {
         await using SecuredNode node = await SecuredNode.StartAsync(NodeProgram.Ours, SecuredNode.DemandsClients);
-        var next = new TestAuthority(); // of the same name, as authorities that are renewed are
+        var next = new TestAuthority(); // a renewed CA keeps its name
         using RunningCommand watch = node.Begin("alice", "watch", "a");
         await MustServeAsync("alice");
 
@@ -230,7 +231,7 @@ public sealed class TlsTests
         Replace(node["ca.crt"], next.Pem);
         await MustServeUntilAsync("bob", async () => !(await node.CallAsync("alice", "get", "a")).Succeeded);
 
-        // Who came before is still served.
+        // Existing connections are still served.
         (await node.CallAsync("bob", "put", "a", "last")).MustSucceed();
         await watch.WaitForLinesAsync(3);
         Assert.Contains("last", await watch.EndAsync());
@@ -271,7 +272,7 @@ public sealed class TlsTests
         }
         catch (IOException)
         {
-            // Reset, which is as good.
+            // A connection reset is also acceptable.
         }
     }
 }

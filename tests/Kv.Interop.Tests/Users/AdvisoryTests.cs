@@ -11,8 +11,8 @@ using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Interop.Tests.Users;
 
-/// <summary>The holes that etcd's security advisories tell of, each tried on ours. Handshakes that never end
-/// (GHSA-6vch-q96h-7gc3) are tried in Kv.Node.Tests, secrets in logs (CVE-2021-28235) in
+/// <summary>Checks kv-node for the vulnerabilities in etcd's security advisories. Endless handshakes
+/// (GHSA-6vch-q96h-7gc3) are covered in Kv.Node.Tests, and secrets in logs (CVE-2021-28235) in
 /// <see cref="SecretTests"/>.</summary>
 public sealed class AdvisoryTests
 {
@@ -21,10 +21,10 @@ public sealed class AdvisoryTests
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>GHSA-xg4h-6gfc-h4m8: who might read one key could watch all keys after it. GHSA-rfx7-8w68-q57q: a
-    /// transaction within a transaction was not checked. GHSA-x35m-3gp4-4fh5: nor were leases and values before, of
-    /// puts in transactions. GHSA-3p4g-rcw5-8298: the keys of a lease were told to everybody. GHSA-q8m4-xhhv-38mg: some
-    /// calls needed no token.</summary>
+    /// <summary>GHSA-xg4h-6gfc-h4m8: read access to one key allowed watching all keys after it. GHSA-rfx7-8w68-q57q:
+    /// nested transactions were not authorized. GHSA-x35m-3gp4-4fh5: the lease and prev_kv of puts in transactions were
+    /// not authorized. GHSA-3p4g-rcw5-8298: any user could list a lease's keys. GHSA-q8m4-xhhv-38mg: some calls needed
+    /// no token.</summary>
     [Fact]
     public async Task Whoever_may_little_gets_no_more_by_another_way()
     {
@@ -51,8 +51,8 @@ public sealed class AdvisoryTests
         await NobodyIsServedAsync(node);
     }
 
-    /// <summary>GHSA-3wh4-j44w-pg92: with <c>--listen-client-http-urls</c>, the port that serves gRPC alone took
-    /// revoked certificates. CVE-2018-16886: the gateway's certificate spoke for whoever called it.</summary>
+    /// <summary>GHSA-3wh4-j44w-pg92: with <c>--listen-client-http-urls</c>, the gRPC-only port accepted revoked
+    /// certificates. CVE-2018-16886: gateway callers were authenticated by the gateway's own certificate.</summary>
     [Fact]
     public async Task A_revoked_certificate_is_refused_on_every_port()
     {
@@ -82,7 +82,7 @@ public sealed class AdvisoryTests
         ];
         foreach (string[] command in commands)
             (await node.CallAsync("root", command)).MustSucceed();
-        (await node.CallAsync("root", "get", "a")).MustSucceed(); // by the name in its certificate
+        (await node.CallAsync("root", "get", "a")).MustSucceed(); // authenticated by the certificate's common name
         using HttpClient client = node.Client("root");
         using var body = new StringContent("""{"key":"YQ=="}""", Encoding.UTF8, "application/json");
         using HttpResponseMessage answer = await client.PostAsync(new Uri($"https://{http}/v3/kv/range"), body);

@@ -10,8 +10,8 @@ using Kind = Authpb.Permission.Types.Type;
 
 namespace Kv.Interop.Tests.Users;
 
-/// <summary>Three members that know users: root, and "u", who may read and write what begins with "u/". The first
-/// member leads when auth is turned on.</summary>
+/// <summary>A cluster with authentication and two users: root, and "u" with read-write access to the prefix "u/". The
+/// first member is the leader when authentication is enabled.</summary>
 internal sealed class AuthCluster : IAsyncDisposable
 {
     public const string RootPassword = "rootpass-7f3a";
@@ -34,10 +34,10 @@ internal sealed class AuthCluster : IAsyncDisposable
 
     public IEnumerable<string> Names => Members.Nodes.Keys;
 
-    /// <summary>By commas, for etcdctl.</summary>
+    /// <summary>Comma-separated endpoints for etcdctl.</summary>
     public string Endpoints => string.Join(',', Members.Nodes.Values.Select(node => node.Endpoint));
 
-    /// <param name="method">How tokens are signed; null for simple ones.</param>
+    /// <param name="method">The JWT signing method; null for simple tokens.</param>
     public static async Task<AuthCluster> StartAsync(NodeProgram[] programs, string? method, params string[] flags)
     {
         var cluster = new AuthCluster();
@@ -82,7 +82,7 @@ internal sealed class AuthCluster : IAsyncDisposable
         return await client.CallAsync<T>(method, request).WaitAsync(CallMax);
     }
 
-    /// <summary>Calls for what must be refused; returns how.</summary>
+    /// <summary>Makes a call that must be rejected, and returns the error message.</summary>
     public async Task<string> RefusalAsync(string member, string token, string method, IMessage request) =>
         (await Assert.ThrowsAsync<ApiException>(() =>
             CallAsync<ResponseHeader>(member, token, method, request))).Detail;

@@ -5,7 +5,7 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Users;
 
-/// <summary>Users, tokens and permissions across members: three of ours, and ours beside a real etcd.</summary>
+/// <summary>Tests users, tokens and permissions across members, in kv-node and mixed clusters.</summary>
 public sealed class AuthClusterTests
 {
     private const string Old = "etcdserver: revision of auth store is old";
@@ -37,7 +37,7 @@ public sealed class AuthClusterTests
         await ARestartKeepsAllAsync(cluster, isSigned: method is not null);
     }
 
-    // At once: what one member gave is shown to another that may have yet to hear of it.
+    // Uses each token immediately on another member, which may not have applied the login yet.
     private static async Task TokensAreGoodEverywhereAsync(AuthCluster cluster)
     {
         foreach (string giver in cluster.Names)
@@ -87,7 +87,7 @@ public sealed class AuthClusterTests
         {
             foreach ((string method, IMessage request) in foreigns)
             {
-                // etcd 3.5 loses the code and the first word of what its maintenance calls say.
+                // etcd 3.5 drops the status code and message prefix from errors of maintenance calls.
                 string refusal = await cluster.RefusalAsync(member, token, method, request);
                 Assert.True(refusal.EndsWith("permission denied", StringComparison.Ordinal), $"{method}: {refusal}");
             }
@@ -99,7 +99,7 @@ public sealed class AuthClusterTests
         }
     }
 
-    // The leader ends leases in root's name: etcd lets nobody else take the keys, and would keep them.
+    // The leader revokes expired leases as root. Otherwise etcd members would deny the revocation and keep the keys.
     private static async Task LeasesEndOnAllAsync(AuthCluster cluster)
     {
         string token = await cluster.LoginAsync("m2", "u");
@@ -124,7 +124,7 @@ public sealed class AuthClusterTests
         await cluster.MustAgreeAsync();
     }
 
-    // Some of what is written is refused for being from before a change; clients log in again, and go on.
+    // Some writes are rejected because their auth revision is outdated; the clients log in again and continue.
     private static async Task ChangesOfUsersRaceAsync(AuthCluster cluster)
     {
         Task[] changes = [.. cluster.Names.Select(ChangeAsync)];
@@ -169,7 +169,8 @@ public sealed class AuthClusterTests
             "m2", root, "Auth/UserRevokeRole", new AuthUserRevokeRoleRequest { Name = "u", Role = "u" });
         foreach (string member in cluster.Names)
         {
-            // Without a linearizable read before it a member may not have heard; a put is checked as it is applied.
+            // Use a put, which is authorized when it is applied. Without a linearizable read first, the member may not
+            // have seen the change yet.
             var put = new PutRequest { Key = ByteString.CopyFromUtf8("u/a") };
             string refusal = await cluster.RefusalAsync(member, before[member], "KV/Put", put);
             Assert.Contains(refusal, (string[])[Denied, Old]);

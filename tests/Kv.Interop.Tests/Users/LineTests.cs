@@ -4,8 +4,8 @@ using Kv.Interop.Tests.Wire;
 
 namespace Kv.Interop.Tests.Users;
 
-/// <summary><c>etcdctl lock</c> and <c>elect</c> of 3.5 on three members of ours, by a user who may no more than the
-/// names that it waits for.</summary>
+/// <summary>Runs <c>etcdctl lock</c> and <c>elect</c> (3.5) against three kv-node members, as a user with access only
+/// to the lock and election keys.</summary>
 public sealed class LineTests
 {
     private static readonly string[] Asked = ["m2", "m3"];
@@ -17,13 +17,14 @@ public sealed class LineTests
         await using AuthCluster cluster = await AuthCluster.StartAsync(
             [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours], method: null);
 
-        // A command that ends lets the next one in; its exit code is told.
+        // The lock is released when the command exits, and its exit code is propagated.
         ProgramRun run = await RunAsync(cluster, "lock", "u/lock", "--", "/bin/sh", "-c", "echo held $ETCD_LOCK_KEY");
         Assert.StartsWith("held u/lock/", run.MustSucceed().Output);
         Assert.False((await RunAsync(cluster, "lock", "u/lock", "--", "/bin/sh", "-c", "exit 3")).Succeeded);
         Assert.False((await RunAsync(cluster, "lock", "z/lock", "--", "/bin/true")).Succeeded);
 
-        // The first is killed: its lease ends, and the second has the lock. Meanwhile the leader is killed too.
+        // Kill the lock holder: its lease expires and the second client gets the lock. The Raft leader is killed
+        // meanwhile.
         using RunningCommand first = Begin(cluster, "lock", "--ttl", "3", "u/lock");
         await first.WaitForLineAsync("u/lock/");
         using RunningCommand second = Begin(cluster, "lock", "--ttl", "30", "u/lock");
@@ -42,12 +43,12 @@ public sealed class LineTests
         await second.WaitForLineAsync("u/lock/");
         await leader.InterruptAsync();
         await next.WaitForLineAsync("u/election/");
-        await next.WaitForLineAsync("two"); // written after the key, by a call of its own
+        await next.WaitForLineAsync("two"); // printed separately, after the key
         Assert.Contains("two", await next.EndAsync());
         await second.EndAsync();
     }
 
-    // A login that is under way when the leader is killed is lost, and etcdctl gives up: so who waits must watch first.
+    // etcdctl exits if the leader dies during its login, so the waiting clients must already be watching by then.
     private static async Task<double> WatchersAsync(AuthCluster cluster)
     {
         double?[] found = await Task.WhenAll(Asked.Select(name => Processes.Metrics.ReadAsync(
@@ -55,7 +56,7 @@ public sealed class LineTests
         return found.Sum() ?? 0;
     }
 
-    // While nobody leads, who asks is told so, and etcdctl gives up.
+    // During an election, requests fail with "no leader" and etcdctl would exit.
     private static async Task<bool> AnswersAsync(AuthCluster cluster, string token)
     {
         try
@@ -76,7 +77,7 @@ public sealed class LineTests
     private static RunningCommand Begin(AuthCluster cluster, params string[] command) =>
         new(EtcdRelease.V35.Etcdctl, [.. Leading(cluster), .. command], Version3);
 
-    // The member that will be killed is not asked: whether a client of etcd's finds another in time is its own affair.
+    // Omits the member that will be killed, because etcdctl's own failover is not under test.
     private static string[] Leading(AuthCluster cluster) =>
     [
         "--endpoints", string.Join(',', Asked.Select(name => cluster.Members.Nodes[name].Endpoint)),

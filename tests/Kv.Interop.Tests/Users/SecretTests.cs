@@ -7,8 +7,8 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Users;
 
-/// <summary>What a member tells of passwords and tokens: nothing, in its log at its most talkative, in what it answers,
-/// or on its pages (CVE-2021-28235; etcd 3.5.32 too had tokens in its log).</summary>
+/// <summary>Passwords and tokens must not appear in the debug log, in responses or on HTTP pages (CVE-2021-28235; etcd
+/// 3.5.32 also logged tokens).</summary>
 public sealed class SecretTests
 {
     private const string RootSecret = "Root-Secret-b54c1";
@@ -58,7 +58,7 @@ public sealed class SecretTests
             Assert.DoesNotContain(base64, all, StringComparison.Ordinal);
         }
 
-        // Nor on the disk, where only their hashes belong.
+        // Secrets must not appear on disk either; only their hashes may.
         foreach (string file in Directory.EnumerateFiles(folder["m1"], "*", SearchOption.AllDirectories))
         {
             byte[] content = await File.ReadAllBytesAsync(file);
@@ -122,7 +122,7 @@ public sealed class SecretTests
             }
             catch (InvalidProtocolBufferException)
             {
-                // An answer of another kind is one, and not looked at.
+                // The call succeeded, but its response is not a ResponseHeader. Only errors matter here.
             }
         }
     }

@@ -2,17 +2,17 @@ using Google.Protobuf;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Calls of the API with one answer, by hand: see <see cref="RawGrpc"/> for why.</summary>
+/// <summary>Makes unary API calls without a gRPC library; see <see cref="RawGrpc"/> for the reason.</summary>
 public sealed class ApiClient(Uri node) : IDisposable
 {
     private readonly RawGrpc _grpc = new(node);
 
-    /// <summary>Sent along once it is set.</summary>
+    /// <summary>The auth token sent with each call, if set.</summary>
     public string? Token { get; set; }
 
     public Uri Node => node;
 
-    /// <summary>Calls "Service/Method" of etcdserverpb; a refusal is an <see cref="ApiException"/>.</summary>
+    /// <summary>Calls "Service/Method" in etcdserverpb. Errors throw <see cref="ApiException"/>.</summary>
     public async Task<T> CallAsync<T>(string method, IMessage request)
         where T : IMessage<T>, new()
     {

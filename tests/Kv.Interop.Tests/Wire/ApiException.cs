@@ -1,6 +1,6 @@
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>A call was refused, or ended without an answer (a code below zero).</summary>
+/// <summary>A call failed. A negative code means that it ended without a gRPC status.</summary>
 public sealed class ApiException(int code, string detail) : Exception($"{code}: {detail}")
 {
     public int Code => code;

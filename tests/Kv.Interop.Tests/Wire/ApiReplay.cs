@@ -6,17 +6,17 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Sends the recorded requests of the HTTP gateway as gRPC calls, one after the other to one fresh member, and
-/// compares the answers with the recorded ones.</summary>
+/// <summary>Replays the recorded gateway requests as gRPC calls against a new member, and compares the responses with
+/// the recording.</summary>
 public sealed class ApiReplay(NodeProgram program, NodeSettings settings, ApiRules rules, Placeholders names)
 {
-    // From here on the history holds a key with a lease that the server named.
+    // From this request on, the history contains a server-chosen lease ID, so hashes vary.
     private const int HashVariesFrom = 613;
 
-    // Of a cluster of ours; the recorded one was of 3.7.
+    // kv-node's cluster version; the recorded cluster's was 3.7.
     private const string HeldVersion = "3.5";
 
-    // Its answer goes on until the client has enough.
+    // This response streams until the client cancels.
     private const string EndlessPath = "/v3/election/observe";
 
     private readonly ReplayReport _report = new();
@@ -124,7 +124,7 @@ public sealed class ApiReplay(NodeProgram program, NodeSettings settings, ApiRul
         return metadata;
     }
 
-    // The gateway hands on what it knows under another name.
+    // The gateway forwards these headers as gRPC metadata under different names.
     private static void AddHeader(Dictionary<string, string> metadata, string name, string value)
     {
         const string Prefix = "Grpc-Metadata-";

@@ -3,7 +3,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>More than a thousand recorded requests, and the answers etcd gave.</summary>
+/// <summary>Replays over a thousand recorded requests and compares the responses with etcd's.</summary>
 public sealed class ApiReplayTests
 {
     private const int Minor35 = 5;
@@ -11,7 +11,7 @@ public sealed class ApiReplayTests
     [Fact]
     public async Task Ours_answers_as_3_7_1_did()
     {
-        // Its clusters are of 3.5, and so what they may be downgraded to follows from that.
+        // kv-node keeps the cluster version at 3.5, which changes the allowed downgrade targets.
         var rules = new ApiRules(authEnforced: true, clusterVersionHeld: true);
         await ReplayAsync(NodeProgram.Ours, rules, overlay: null, """
             1115 compared, 34 left out
@@ -20,7 +20,7 @@ public sealed class ApiReplayTests
             """);
     }
 
-    /// <summary>Shows that the replay is right: a real etcd passes it.</summary>
+    /// <summary>Validates the replay against etcd.</summary>
     [Fact]
     public async Task Etcd_answers_as_itself()
     {
@@ -33,7 +33,7 @@ public sealed class ApiReplayTests
             """);
     }
 
-    /// <summary>Shows the same of what is left of the list while nobody has to say who he is.</summary>
+    /// <summary>Validates against etcd the subset that is replayed with authentication off.</summary>
     [Fact]
     public async Task Etcd_answers_as_itself_while_authentication_stays_off()
     {

@@ -5,10 +5,10 @@ using V3lockpb;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Which method of the API a path of the HTTP gateway stands for.</summary>
+/// <summary>Maps HTTP gateway paths to gRPC methods.</summary>
 public static class ApiRoutes
 {
-    // Path after /v3/, service, method. Where they are regular, the method is found by its name.
+    // Maps the path after /v3/ to its service and method.
     private static readonly Dictionary<string, string> Methods = new(StringComparer.Ordinal)
     {
         ["kv/range"] = "KV.Range",

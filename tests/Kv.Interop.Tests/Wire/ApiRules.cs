@@ -2,8 +2,7 @@ using System.Collections.Frozen;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Which recorded lines are not compared, by rule. Every line that is left out is counted under its
-/// reason.</summary>
+/// <summary>Rules that exclude recorded requests from the comparison. Exclusions are counted by reason.</summary>
 public sealed class ApiRules(bool authEnforced, bool clusterVersionHeld)
 {
     private const string GatewayPath = "a path that only the JSON gateway has";
@@ -28,15 +27,15 @@ public sealed class ApiRules(bool authEnforced, bool clusterVersionHeld)
     private bool _authRecordedOn;
     private bool _authWasRecordedOn;
 
-    /// <summary>Whether the version of the cluster is held at 3.5, to let a 3.5 take over again; answers then tell of
-    /// no storage version, as those of a 3.5 do.</summary>
+    /// <summary>Whether the cluster version stays at 3.5 to allow a rollback to etcd 3.5. Responses then have no
+    /// storage version, as in 3.5.</summary>
     public bool StorageVersionHeld => clusterVersionHeld;
 
     /// <summary>Whether tokens are sent along.</summary>
     public bool SendsTokens => authEnforced;
 
-    /// <summary>Why the line is left out, or null. To be asked for each line in order: what was recorded while
-    /// authentication was on depends on it.</summary>
+    /// <summary>Why the request is excluded, or null. Call it for every request in order, because it tracks whether
+    /// authentication was enabled.</summary>
     public string? Exclusion(WireLine line)
     {
         bool recordedOn = _authRecordedOn;
@@ -58,7 +57,7 @@ public sealed class ApiRules(bool authEnforced, bool clusterVersionHeld)
         if (authEnforced)
             return null;
 
-        // Its revision counts that authentication was ended once.
+        // The recorded auth revision includes the increment from disabling authentication.
         if (_authWasRecordedOn && line.Path == "/v3/auth/status")
             return Auth;
         if (!recordedWithAuth)

@@ -5,8 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Where a large response is cut for a watcher that asked for fragments follows from the size that requests
-/// may have.</summary>
+/// <summary>The maximum request size determines where a large watch response is split into fragments.</summary>
 public sealed class FragmentTests
 {
     private const string RequestBytesMax = "100000";
@@ -22,7 +21,7 @@ public sealed class FragmentTests
         List<(int Events, bool IsFragment)> ours = await FragmentsAsync(NodeProgram.Ours);
 
         Assert.Equal(theirs, ours);
-        Assert.Contains((6, true), ours); // six values and 512 KiB more than a request, but not seven
+        Assert.Contains((6, true), ours); // six values fit in the request limit plus 512 KiB
     }
 
     private static async Task<List<(int Events, bool IsFragment)>> FragmentsAsync(NodeProgram program)

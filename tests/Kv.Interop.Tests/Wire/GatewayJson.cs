@@ -5,8 +5,8 @@ using Google.Protobuf.Reflection;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>The gateway reads more than protobuf's JSON form says: what follows the first object, names of enum values
-/// that do not exist, bytes without padding. This reads a body as the gateway does and gives it back plain.</summary>
+/// <summary>Normalizes a request body that the gateway accepts but protobuf's JSON parser does not: trailing data,
+/// unknown enum names or unpadded base64.</summary>
 public static class GatewayJson
 {
     private static readonly Dictionary<string, string[]> EnumNames = new(StringComparer.Ordinal)
@@ -14,7 +14,7 @@ public static class GatewayJson
         ["sort_order"] = ["NONE", "ASCEND", "DESCEND"],
     };
 
-    /// <summary>Makes the gRPC call that a request to the gateway stands for.</summary>
+    /// <summary>Makes the gRPC call that corresponds to a gateway request.</summary>
     public static Task<RawAnswer> CallAsync(
         RawGrpc grpc,
         string path,

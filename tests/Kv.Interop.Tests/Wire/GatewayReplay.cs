@@ -8,14 +8,14 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Sends the recorded requests as they were sent when they were recorded: to the JSON gateway and the other
-/// pages of one fresh member, one after another. Compares status, content type and body.</summary>
+/// <summary>Replays the recorded HTTP requests unchanged against a new member. Compares status, content type and body.
+/// </summary>
 public sealed class GatewayReplay(
     NodeProgram program, NodeSettings settings, GatewayRules rules, Placeholders names) : IDisposable
 {
     private const string JsonType = "application/json";
 
-    // From here on the history holds a key with a lease that the server named.
+    // From this request on, the history contains a server-chosen lease ID, so hashes vary.
     private const int HashVariesFrom = 613;
 
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(60);
@@ -112,7 +112,7 @@ public sealed class GatewayReplay(
         return request;
     }
 
-    // A call that goes on has said all that was recorded once it has given so many lines.
+    // For a streaming call, reads only as many lines as were recorded.
     private static async Task<string> ReadAsync(HttpResponseMessage response, int lines)
     {
         using var deadline = new CancellationTokenSource(AnswerMax);

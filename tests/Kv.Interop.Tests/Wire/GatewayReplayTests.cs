@@ -3,7 +3,7 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>The recorded requests, sent to the JSON gateway that they were recorded from.</summary>
+/// <summary>Replays the recorded requests against the JSON gateway.</summary>
 public sealed class GatewayReplayTests
 {
     private const int Minor35 = 5;
@@ -12,7 +12,7 @@ public sealed class GatewayReplayTests
     public Task Our_gateway_answers_as_that_of_3_7_1_did() =>
         ReplayAsync(NodeProgram.Ours, new GatewayRules(isOurs: true), overlay: null, "1149 compared, 0 left out");
 
-    /// <summary>Shows that the replay is right: a real etcd passes it.</summary>
+    /// <summary>Validates the replay against etcd.</summary>
     [Fact]
     public Task The_gateway_of_etcd_answers_as_itself() =>
         ReplayAsync(NodeProgram.Etcd35, new GatewayRules(isOurs: false), "api-diff-3.5.30.jsonl", """

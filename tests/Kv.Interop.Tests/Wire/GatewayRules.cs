@@ -2,16 +2,16 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Where an answer of the gateway may differ from the recorded one, and how.</summary>
-/// <param name="isOurs">Whether it is our node's.</param>
+/// <summary>The allowed differences between a gateway response and the recording.</summary>
+/// <param name="isOurs">Whether the server is kv-node.</param>
 public sealed class GatewayRules(bool isOurs)
 {
     private const string HeldVersion = "3.5";
 
-    /// <summary>Whether the version of the cluster is held at 3.5, to let a 3.5 take over again.</summary>
+    /// <summary>Whether the cluster version stays at 3.5 to allow a rollback to etcd 3.5.</summary>
     public bool IsVersionHeld => isOurs;
 
-    /// <summary>The recorded answer as it should be found.</summary>
+    /// <summary>Converts the recorded response to the expected one.</summary>
     public JsonNode? Expected(WireLine line, JsonNode? recorded)
     {
         JsonNode? expected = WithoutWords(line, recorded?.DeepClone());
@@ -24,18 +24,18 @@ public sealed class GatewayRules(bool isOurs)
         return expected;
     }
 
-    /// <summary>The found answer without what need not be compared.</summary>
+    /// <summary>Strips the parts of the actual response that are not compared.</summary>
     public JsonNode? Found(WireLine line, JsonNode? found)
     {
         JsonNode? answer = WithoutWords(line, found?.DeepClone());
 
-        // The gateway of 3.5 says each message twice; the recording has it once.
+        // etcd 3.5 repeats the message in an "error" field, which the recording lacks.
         if (!isOurs && answer is JsonObject fields && fields.ContainsKey("message"))
             fields.Remove("error");
         return answer;
     }
 
-    // Places in a body depend on how it is written, and the recording has only what was written.
+    // Positions in parse errors depend on the body's formatting, which the recording does not always preserve.
     private JsonNode? WithoutWords(WireLine line, JsonNode? answer)
     {
         if (answer is not JsonObject fields || (string?)(fields["message"] as JsonValue) is not { } message)

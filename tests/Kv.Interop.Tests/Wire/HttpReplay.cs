@@ -9,8 +9,8 @@ public static class HttpReplay
 
     private static readonly HttpClient Client = new();
 
-    /// <param name="isHeld">Whether the version of the cluster is held at 3.5, as ours does to let a 3.5 take
-    /// over.</param>
+    /// <param name="isHeld">Whether the cluster version stays at 3.5, as in kv-node, to allow a rollback to etcd 3.5.
+    /// </param>
     public static async Task<string?> CompareAsync(Uri node, WireLine line, bool isHeld)
     {
         using var request = new HttpRequestMessage(new HttpMethod(line.Method), new Uri(node, line.Path));
@@ -44,7 +44,7 @@ public static class HttpReplay
         }
     }
 
-    // The checks of a health page stand in any order.
+    // A health page lists its checks in any order.
     private static string Settled(string body)
     {
         string[] lines = body.Split('\n');

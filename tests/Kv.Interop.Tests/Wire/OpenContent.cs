@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>A request body that stays open: who holds it writes when he likes, and says when it ends.</summary>
+/// <summary>A streaming request body that stays open until the caller closes it.</summary>
 public sealed class OpenContent : HttpContent
 {
     private readonly TaskCompletionSource<Stream> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -2,9 +2,8 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>What the names in recorded requests stand for: what the list was recorded with, and what earlier answers
-/// gave. An answer that was captured differs from run to run, so later recorded answers are read with the value of
-/// this run in the place of the recorded one.</summary>
+/// <summary>Resolves placeholders in recorded requests, from the recording's settings and from earlier responses.
+/// Captured values differ between runs, so they are also substituted in later expected responses.</summary>
 public sealed class Placeholders
 {
     private const string RepeatKey = "$b64_repeat";
@@ -25,7 +24,7 @@ public sealed class Placeholders
         };
     }
 
-    /// <summary>Where the recorded member said it was; ids follow from it.</summary>
+    /// <summary>The recorded member's advertised addresses, which determine its IDs.</summary>
     public static string ClientAddress => "127.0.0.1:26000";
 
     public static string PeerAddress => "127.0.0.1:26001";
@@ -39,10 +38,10 @@ public sealed class Placeholders
         _recorded[recorded] = actual;
     }
 
-    /// <summary>A request with its names replaced.</summary>
+    /// <summary>Replaces the placeholders in a request.</summary>
     public JsonNode? Expand(JsonNode? node) => Map(node, ExpandText);
 
-    /// <summary>A recorded answer as it must be in this run.</summary>
+    /// <summary>Substitutes this run's values in a recorded response.</summary>
     public JsonNode? Expected(JsonNode? node) => Map(node, text => _recorded.GetValueOrDefault(text, text));
 
     private static JsonNode? Map(JsonNode? node, Func<string, string> replace)

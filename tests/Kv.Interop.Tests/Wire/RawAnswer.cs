@@ -1,6 +1,6 @@
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>How a gRPC call ended, and the bytes of its messages.</summary>
+/// <summary>The status and raw messages of a finished gRPC call.</summary>
 public sealed record RawAnswer(int Code, string Detail, IReadOnlyList<byte[]> Messages)
 {
     public bool Succeeded => Code == 0;

@@ -5,10 +5,10 @@ using System.Net.Http.Headers;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>gRPC by hand on a plain HTTP/2 client. The judge shares no code with what it judges, and may send what no
-/// decent client sends.
+/// <summary>A minimal gRPC client on plain HTTP/2. It shares no code with the server under test and can send malformed
+/// requests.
 /// <code>
-/// | 0 | length (4, big-endian) | message ... |   one frame; the answer ends with grpc-status in the trailers
+/// | 0 | length (4, big-endian) | message ... |   one frame; grpc-status is in the trailers
 /// </code></summary>
 public sealed class RawGrpc(Uri node) : IDisposable
 {
@@ -22,8 +22,8 @@ public sealed class RawGrpc(Uri node) : IDisposable
         Timeout = Timeout.InfiniteTimeSpan,
     };
 
-    /// <summary>A call whose requests are all known: sends them, half-closes, and reads the answer to its end, or so
-    /// many messages of one that goes on.</summary>
+    /// <summary>Sends all requests, half-closes, and reads the response to its end or up to the message limit.
+    /// </summary>
     public async Task<RawAnswer> CallAsync(
         string method,
         IEnumerable<byte[]> requests,
@@ -42,8 +42,7 @@ public sealed class RawGrpc(Uri node) : IDisposable
         return messages.Count < messagesMax ? Ended(response, messages) : new RawAnswer(0, "", messages);
     }
 
-    /// <summary>Opens a call on which both sides go on talking. It comes back before the server has said
-    /// anything.</summary>
+    /// <summary>Opens a bidirectional stream without waiting for the server's response.</summary>
     public RawStream Open(string method, IReadOnlyDictionary<string, string>? metadata = null)
     {
         var body = new OpenContent();
@@ -74,7 +73,7 @@ public sealed class RawGrpc(Uri node) : IDisposable
         return message;
     }
 
-    /// <summary>The end of a call whose body has been read. A call refused at once has it in the headers.</summary>
+    /// <summary>Reads the status after the body. For a trailers-only response it is in the headers.</summary>
     public static RawAnswer Ended(HttpResponseMessage response, IReadOnlyList<byte[]> messages)
     {
         string? code = Header(response.TrailingHeaders, "grpc-status") ?? Header(response.Headers, "grpc-status");

@@ -2,11 +2,10 @@ using System.Threading.Channels;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>A call under way in both directions. What the server sends is read ahead, so that a test can ask what has
-/// come since it last looked.</summary>
+/// <summary>A bidirectional gRPC stream. Incoming messages are buffered until the test reads them.</summary>
 public sealed class RawStream : IAsyncDisposable
 {
-    // A test looks after each step; more than this between two looks would be a fault of its own.
+    // Tests read after each step, so a larger backlog would itself be a bug.
     private const int MessagesMax = 10_000;
 
     private readonly Task<HttpResponseMessage> _response;
@@ -22,7 +21,7 @@ public sealed class RawStream : IAsyncDisposable
         _reading = ReadAsync();
     }
 
-    /// <summary>How the call ended; waits for it.</summary>
+    /// <summary>Completes with the call's final status.</summary>
     public Task<RawAnswer> Ended => _reading;
 
     public Task SendAsync(byte[] message) => _body.WriteAsync(RawGrpc.Frame(message));

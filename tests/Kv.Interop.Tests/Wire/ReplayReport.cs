@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>What a replay compared, what it left out and why, and where the answers differ.</summary>
+/// <summary>Collects a replay's comparisons, exclusions and differences.</summary>
 public sealed class ReplayReport
 {
     private const int ShownMax = 12;
@@ -22,9 +22,10 @@ public sealed class ReplayReport
             _differences.Add(difference);
     }
 
-    /// <summary>Fails the test with the first differences, if there are any, or if something else was compared than is
-    /// said: a line that is left out by mistake would differ from nothing.</summary>
-    /// <param name="expected">How many were compared, how many left out, and those by reason: the most first.</param>
+    /// <summary>Fails the test if any response differs or if the counts are unexpected. The counts catch requests that
+    /// were excluded by mistake.</summary>
+    /// <param name="expected">The compared and excluded totals, then the exclusions by reason, most frequent first.
+    /// </param>
     public void MustBeClean(string program, string expected)
     {
         string numbers = Numbers();

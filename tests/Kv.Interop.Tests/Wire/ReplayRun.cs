@@ -3,12 +3,12 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Recorded requests, one after another, to one fresh member; where the one that was recorded died of a
-/// request, the next ones go to another on the same data.</summary>
+/// <summary>Sends recorded requests in order to a new member. Where a request crashed the recorded server, the member
+/// is restarted on the same data.</summary>
 public static class ReplayRun
 {
-    /// <param name="take">Sends a line and compares.</param>
-    /// <param name="send">Sends a line that the member will die of.</param>
+    /// <param name="take">Sends a request and compares the response.</param>
+    /// <param name="send">Sends a request that is expected to crash the member.</param>
     public static async Task RunAsync(
         NodeProgram program,
         NodeSettings settings,
@@ -42,7 +42,7 @@ public static class ReplayRun
         }
     }
 
-    /// <summary>What stands in a JSON value at "leader.rev", say.</summary>
+    /// <summary>Reads the JSON value at a dotted path such as "leader.rev".</summary>
     public static string Pick(JsonNode node, string place)
     {
         foreach (string part in place.Split('.'))

@@ -3,14 +3,14 @@ using Google.Protobuf;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>A compaction goes on after its answer, and the next leaves a hash only if this one is through by then;
-/// whoever recorded was slower than that.</summary>
+/// <summary>Waits for a compaction, which continues after its response. The next compaction stores a hash only if this
+/// one has finished, as it always had in the slower recording.</summary>
 public static class RunningCompaction
 {
     private static readonly TimeSpan EndMax = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(5);
 
-    // Until it is through, a hash at its revision is one since its revision.
+    // Until the compaction finishes, HashKV at its revision reports that same revision as the compact revision.
     public static async Task AwaitEndAsync(RawGrpc grpc, long revision)
     {
         byte[] question = new HashKVRequest { Revision = revision }.ToByteArray();

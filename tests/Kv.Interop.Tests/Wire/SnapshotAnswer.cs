@@ -4,7 +4,7 @@ using Google.Protobuf;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>The answer of Maintenance.Snapshot, whose bytes were not recorded: it must end with its own
+/// <summary>Checks a Maintenance.Snapshot response. Its bytes were not recorded, so it is verified by its trailing
 /// checksum.</summary>
 public static class SnapshotAnswer
 {

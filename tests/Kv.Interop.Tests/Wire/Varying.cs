@@ -4,12 +4,12 @@ using Google.Protobuf.Reflection;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Takes out of an answer what the README of the recordings lists as varying from run to run.</summary>
+/// <summary>Clears the response fields that vary between runs, as listed in the recordings' README.</summary>
 public static class Varying
 {
     private const long TtlSlackSeconds = 10;
 
-    // Those that the recorded clients name are below. A server's are random numbers of 63 bits.
+    // Client-chosen lease IDs in the recording are below this. Server-chosen ones are random 63-bit numbers.
     private const long ClientsLeaseMax = 1_000_000_000_000;
 
     private static readonly HashSet<string> Names = new(StringComparer.Ordinal)
@@ -88,7 +88,7 @@ public static class Varying
             ClearNested(value, hashVaries);
     }
 
-    // What remains of a lease may be some seconds less.
+    // The remaining TTL may be a few seconds lower than recorded.
     private static void SettleTtl(LeaseTimeToLiveResponse expected, LeaseTimeToLiveResponse actual)
     {
         if (expected.TTL > 0 && actual.TTL <= expected.TTL && actual.TTL >= expected.TTL - TtlSlackSeconds)

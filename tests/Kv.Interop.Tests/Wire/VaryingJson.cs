@@ -3,14 +3,14 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Makes what varies from run to run, as the README of the recordings lists it, alike in two answers of the
-/// gateway. It must be there in both or in neither all the same.</summary>
+/// <summary>Masks the values in gateway responses that vary between runs, as listed in the recordings' README. Whether
+/// a field is present is still compared.</summary>
 public static class VaryingJson
 {
     private const long TtlSlackSeconds = 10;
     private const string Anything = "*";
 
-    // Those of leases that the recorded clients name have fewer. A server's are random numbers of 63 bits.
+    // Client-chosen lease IDs in the recording have fewer digits. Server-chosen ones are random 63-bit numbers.
     private const int ServersLeaseDigitsMin = 12;
 
     private static readonly HashSet<string> Names = new(StringComparer.Ordinal)
@@ -18,7 +18,7 @@ public static class VaryingJson
         "raft_term", "raftTerm", "raftIndex", "raftAppliedIndex", "dbSize", "dbSizeInUse", "token",
     };
 
-    /// <summary>An answer with everything that varies replaced.</summary>
+    /// <summary>Returns a copy with all varying values masked.</summary>
     public static JsonNode? Settled(JsonNode? node, string path, bool hashVaries) => node switch
     {
         JsonObject fields => SettledObject(fields, path, hashVaries),
@@ -26,7 +26,7 @@ public static class VaryingJson
         _ => node?.DeepClone(),
     };
 
-    /// <summary>Gives the found answer what is left of a lease in the recorded one, if it is little less.</summary>
+    /// <summary>Replaces the actual TTL with the recorded one if it is only slightly lower.</summary>
     public static void SettleTtl(JsonNode? recorded, JsonNode? found)
     {
         if (Seconds(recorded) is { } expected && Seconds(found) is { } actual

@@ -4,13 +4,12 @@ using Google.Protobuf;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>Plays recorded watch scenarios on raw streams to one member, and compares what comes after each
-/// step.</summary>
+/// <summary>Replays recorded watch scenarios against one member, and compares the responses after each step.</summary>
 public sealed class WatchReplay(Uri node) : IDisposable
 {
     private const string WatchMethod = "/etcdserverpb.Watch/Watch";
 
-    // An answer that was recorded is waited for; one that was not, has this long to come after all.
+    // Wait up to AnswerMax for an expected response, and Quiet for unexpected ones.
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(50);
 
@@ -19,7 +18,7 @@ public sealed class WatchReplay(Uri node) : IDisposable
 
     public void Dispose() => _grpc.Dispose();
 
-    /// <summary>The calls that make the member what the scenarios of one kind need.</summary>
+    /// <summary>Runs the scenario's setup calls.</summary>
     public async Task PrepareAsync(WatchScenario scenario)
     {
         foreach ((string path, JsonNode? request) in scenario.Setup)
@@ -87,7 +86,7 @@ public sealed class WatchReplay(Uri node) : IDisposable
     private WatchResponse Expected(JsonObject recorded) =>
         JsonParser.Default.Parse<WatchResponse>(_names.Expected(recorded)!.ToJsonString());
 
-    // What is sent to different watchers comes in any order; to one, in order.
+    // Responses are ordered per watcher, but not across watchers.
     private static string Text(IEnumerable<WatchResponse> responses)
     {
         var settled = responses.OrderBy(response => response.WatchId).ToList();

@@ -13,7 +13,7 @@ public sealed class WatchReplayTests
     public Task Ours_watches_as_3_7_1_did() =>
         ReplayAsync(NodeProgram.Ours, flagPrefix: "--", "204 compared, 0 left out");
 
-    /// <summary>Shows that the replay is right: 3.5.30 behaves as recorded from 3.7.1.</summary>
+    /// <summary>Validates the replay: etcd 3.5.30 behaves like the 3.7.1 recording.</summary>
     [Fact]
     public Task Etcd_watches_as_3_7_1_did() =>
         ReplayAsync(NodeProgram.Etcd35, flagPrefix: "--experimental-", $"""
@@ -56,7 +56,7 @@ public sealed class WatchReplayTests
             if (left)
                 report.Exclude(Overreach, scenario.Steps.Count);
 
-            // Played even so, for what it writes.
+            // An excluded scenario still runs, because later ones depend on its writes.
             await replay.PlayAsync(scenario, left ? new ReplayReport() : report);
         }
     }

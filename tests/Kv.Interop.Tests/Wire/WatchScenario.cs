@@ -10,8 +10,8 @@ public sealed record WatchScenario(int Number, string Name, string Server, JsonO
 
     public IReadOnlyList<JsonObject> Steps => [.. Fields["steps"]!.AsArray().Select(step => (JsonObject)step!)];
 
-    /// <summary>Calls that come before: path and request. One scenario only describes them; they are what it then
-    /// sees as history.</summary>
+    /// <summary>The setup calls, as path and request. One scenario describes its setup only in prose, so its calls are
+    /// reconstructed from the history that it sees.</summary>
     public IReadOnlyList<(string Path, JsonNode? Request)> Setup
     {
         get
@@ -24,8 +24,7 @@ public sealed record WatchScenario(int Number, string Name, string Server, JsonO
         }
     }
 
-    /// <summary>What the stream is opened with beside the usual headers; that some scenarios had any is told only by
-    /// their names.</summary>
+    /// <summary>Extra metadata for the stream. For some scenarios only the name reveals it.</summary>
     public (string Name, string Value)? Metadata => (Name, (string?)Fields["token"]) switch
     {
         ("hasleader metadata", _) => ("hasleader", "true"),

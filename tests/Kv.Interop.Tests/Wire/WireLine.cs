@@ -4,8 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Interop.Tests.Wire;
 
-/// <summary>One recorded request to the HTTP side of a member and its answer; see the README of
-/// <c>tests/fixtures/wire</c>.</summary>
+/// <summary>One recorded HTTP request and its response; see the README in <c>tests/fixtures/wire</c>.</summary>
 public sealed record WireLine(JsonObject Fields)
 {
     public int Number => (int)Fields["n"]!;
@@ -24,7 +23,7 @@ public sealed record WireLine(JsonObject Fields)
 
     public JsonNode? Response => Fields["response"];
 
-    /// <summary>What the answer is, if it is an error of the API.</summary>
+    /// <summary>The API error in the response, if any.</summary>
     public (int Code, string Message)? Error
     {
         get
@@ -36,18 +35,18 @@ public sealed record WireLine(JsonObject Fields)
         }
     }
 
-    /// <summary>The names under which parts of the answer are known from here on, with their places in it.</summary>
+    /// <summary>The values to capture from the response: each placeholder's name and JSON path.</summary>
     public IEnumerable<(string Name, string Place)> Captures =>
         (Fields["capture"] as JsonObject ?? []).Select(capture => (capture.Key, (string)capture.Value!));
 
     public bool ServerDied => (bool?)Fields["server_died"] ?? false;
 
-    /// <summary>The body as it was sent; null if it was no JSON object of its own.</summary>
+    /// <summary>The verbatim request body; null unless it was recorded as a string.</summary>
     public string? Raw => (Fields["raw"] as JsonValue)?.GetValue<string>();
 
     public JsonNode? Request => Fields["request"] ?? Fields["raw"];
 
-    /// <summary>The list as 3.7.1 answered it, or as the version of the overlay did.</summary>
+    /// <summary>Reads the 3.7.1 recording, optionally overlaid with another version's responses.</summary>
     public static IReadOnlyList<WireLine> ReadAll(string? overlay = null)
     {
         Dictionary<int, WireLine> other = overlay is null ? [] : Read(overlay).ToDictionary(line => line.Number);
@@ -63,7 +62,7 @@ public sealed record WireLine(JsonObject Fields)
 
     private static readonly JsonSerializerOptions Plain = new() { WriteIndented = false };
 
-    // An overlay tells of the answer; what was sent is in the list.
+    // An overlay has only the response, so copy the request from the base recording.
     private WireLine Completed(WireLine original)
     {
         foreach ((string name, JsonNode? value) in original.Fields)

@@ -18,7 +18,7 @@ public sealed class AlarmBookTests : IDisposable
         var book = new AlarmBook(_disk.Backend);
         Assert.False(book.HasNoSpace);
         AlarmMember raised = book.Activate(7, AlarmType.Nospace);
-        Assert.Same(raised, book.Activate(7, AlarmType.Nospace)); // said again, no error
+        Assert.Same(raised, book.Activate(7, AlarmType.Nospace)); // idempotent
         book.Activate(3, AlarmType.Corrupt);
 
         _disk.Reopen();

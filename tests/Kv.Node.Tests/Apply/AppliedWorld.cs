@@ -7,7 +7,7 @@ using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Apply;
 
-/// <summary>A whole store to which entries are applied one by one, as the apply lane does.</summary>
+/// <summary>A complete store that applies entries one at a time, as the apply lane does.</summary>
 internal sealed class AppliedWorld : IDisposable
 {
     public const ulong ClusterId = 7;
@@ -22,17 +22,18 @@ internal sealed class AppliedWorld : IDisposable
 
     public RecordedTokens Tokens { get; } = new();
 
-    /// <summary>Where what was given up is taken away.</summary>
+    /// <summary>The compaction lane, which the test runs manually.</summary>
     public ManualLane Compaction { get; } = new();
 
     public ulong Index { get; private set; }
 
-    /// <summary>What the last entry answered: the message, or the encoded one in <see cref="Encoded"/>.</summary>
+    /// <summary>The response to the last entry. A response written as raw bytes is in <see cref="Encoded"/> instead.
+    /// </summary>
     public IMessage? Answer { get; private set; }
 
     public byte[] Encoded { get; private set; } = [];
 
-    /// <summary>Applies a request as the next entry, of nobody or of a user.</summary>
+    /// <summary>Applies a request as the next entry, anonymously or as the given user.</summary>
     public KvError Apply(InternalRaftRequest request, string userName = "", ulong authRevision = ulong.MaxValue)
     {
         ulong present = userName.Length == 0 ? 0 : Store.Auth.Revision;
@@ -58,7 +59,7 @@ internal sealed class AppliedWorld : IDisposable
     public KvError Put(string key, string value = "", long lease = 0, string userName = "") =>
         Apply(new InternalRaftRequest { Put = Some.Put(key, value, lease) }, userName);
 
-    /// <summary>Commits all, and opens the files anew.</summary>
+    /// <summary>Commits everything and reopens the files.</summary>
     public void Restart()
     {
         _disk.Reopen();

@@ -4,7 +4,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Apply;
 
-/// <summary>What is refused of a logged request because of the state of the cluster, and what is not.</summary>
+/// <summary>Tests which committed requests are rejected because of the cluster's state, such as an alarm.</summary>
 public sealed class ApplyCheckTests : IDisposable
 {
     private const ulong Member = AppliedWorld.MemberId;
@@ -13,7 +13,7 @@ public sealed class ApplyCheckTests : IDisposable
 
     public static TheoryData<string, InternalRaftRequest, bool, bool> Requests => new()
     {
-        // What, the request, whether a corrupt cluster refuses it, whether one without space does.
+        // Name, request, rejected under CORRUPT, rejected under NOSPACE.
         { "range", new() { Range = Some.Range("a") }, true, false },
         { "put", new() { Put = Some.Put("a") }, true, true },
         { "delete", new() { DeleteRange = Some.Delete("a") }, true, false },

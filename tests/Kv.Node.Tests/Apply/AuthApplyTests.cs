@@ -4,7 +4,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Apply;
 
-/// <summary>Requests about users and roles, as they come out of the log.</summary>
+/// <summary>Tests applying user and role requests.</summary>
 public sealed class AuthApplyTests : IDisposable
 {
     private const int LongestName = 32768;
@@ -22,7 +22,7 @@ public sealed class AuthApplyTests : IDisposable
         Assert.Equal("hash", PasswordOf("a"));
     }
 
-    /// <summary>Maintenance.Hash covers them, so that they must be there as in etcd.</summary>
+    /// <summary>Maintenance.Hash covers the options, so they must be stored exactly as in etcd.</summary>
     [Fact]
     public void Options_that_were_not_given_are_stored_as_empty_ones()
     {
@@ -47,7 +47,7 @@ public sealed class AuthApplyTests : IDisposable
         Assert.StartsWith("$2a$10$", PasswordOf("a"), StringComparison.Ordinal);
         Assert.True(BCrypt.Net.BCrypt.Verify("secret", PasswordOf("a")));
         Assert.False(BCrypt.Net.BCrypt.Verify("other", PasswordOf("a")));
-        Assert.NotEqual(PasswordOf("a"), PasswordOf("b")); // each has a salt of its own
+        Assert.NotEqual(PasswordOf("a"), PasswordOf("b")); // each hash has its own salt
         foreach (string name in (string[])["a", "b"])
         {
             Assert.True(other.Store.Auth.TryGetUser(name, out User? user));
@@ -59,8 +59,8 @@ public sealed class AuthApplyTests : IDisposable
         Assert.True(BCrypt.Net.BCrypt.Verify("changed", PasswordOf("a")));
     }
 
-    /// <summary>A client can put anything into that field. Were it to end the apply lane, it would end every
-    /// member.</summary>
+    /// <summary>A client can send anything as the hash. If that crashed the apply lane, it would crash every member.
+    /// </summary>
     [Fact]
     public void A_hash_that_is_none_is_refused_and_ends_nothing()
     {
@@ -76,7 +76,7 @@ public sealed class AuthApplyTests : IDisposable
         Assert.Equal("", PasswordOf("b")); // a user without a password does not get one
     }
 
-    /// <summary>What the page file does not take would end the commit lane of every member.</summary>
+    /// <summary>A name that is too long for the page file would crash the commit lane on every member.</summary>
     [Fact]
     public void Names_are_as_long_as_a_key_of_the_page_file_may_be()
     {

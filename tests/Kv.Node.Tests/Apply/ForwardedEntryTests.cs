@@ -7,8 +7,8 @@ using Membershippb;
 
 namespace Kv.Node.Tests.Apply;
 
-/// <summary>What may come into the log in the name of another member: all that members ask for, and nothing that would
-/// end those who apply it.</summary>
+/// <summary>Tests the validation of proposals forwarded by peers. It must accept everything that members propose, and
+/// reject entries that would crash a member when applied.</summary>
 public sealed class ForwardedEntryTests
 {
     private static readonly ByteString Key = ByteString.CopyFromUtf8("a");

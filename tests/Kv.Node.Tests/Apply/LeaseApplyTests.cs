@@ -5,7 +5,7 @@ using Checkpoint = Etcdserverpb.LeaseCheckpoint;
 
 namespace Kv.Node.Tests.Apply;
 
-/// <summary>Requests about leases, as they come out of the log.</summary>
+/// <summary>Tests applying lease requests.</summary>
 public sealed class LeaseApplyTests : IDisposable
 {
     private readonly AppliedWorld _world = new();
@@ -34,7 +34,7 @@ public sealed class LeaseApplyTests : IDisposable
     [Fact]
     public void What_is_granted_is_told()
     {
-        Grant(3, ttl: 1); // raised to the least
+        Grant(3, ttl: 1); // raised to the minimum TTL
         LeaseGrantResponse answer = Assert.IsType<LeaseGrantResponse>(_world.Answer);
         Assert.Equal((3, 2), (answer.ID, answer.TTL));
         Assert.Equal(KvError.LeaseExists, _world.Apply(new() { LeaseGrant = new() { ID = 3, TTL = 10 } }));
@@ -45,14 +45,14 @@ public sealed class LeaseApplyTests : IDisposable
         Grant(4, LeaseBook.TtlMax);
     }
 
-    /// <summary>Whatever version the cluster has agreed on: ours stays at 3.5.</summary>
+    /// <summary>This must work at any cluster version, because kv-node clusters stay at 3.5.</summary>
     [Fact]
     public void What_remained_of_a_lease_is_there_again_after_a_restart()
     {
         Grant(1, ttl: 100);
         _world.Apply(new() { ClusterVersionSet = new() { Ver = "3.5.0" } });
         var checkpoint = new LeaseCheckpointRequest();
-        checkpoint.Checkpoints.Add(new Checkpoint { ID = 2, RemainingTTL = 7 }); // of one that is gone
+        checkpoint.Checkpoints.Add(new Checkpoint { ID = 2, RemainingTTL = 7 }); // unknown lease
         checkpoint.Checkpoints.Add(new Checkpoint { ID = 1, RemainingTTL = 40 });
         Assert.Equal(KvError.None, _world.Apply(new() { LeaseCheckpoint = checkpoint }));
         Assert.Equal(40, Remaining());

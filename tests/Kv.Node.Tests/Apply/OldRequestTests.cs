@@ -5,7 +5,8 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Apply;
 
-/// <summary>Requests that etcd 3.5 and older log in the way of their former store: bare, or in field 2.</summary>
+/// <summary>Tests the v2 store requests that etcd 3.5 and older write to the log, either bare or wrapped in field 2.
+/// </summary>
 public sealed class OldRequestTests : IDisposable
 {
     private const ulong Member = 0x7b20ddaaa6ec27f7;
@@ -50,8 +51,7 @@ public sealed class OldRequestTests : IDisposable
         Assert.Equal("3.5.0", _world.Store.Members.Version);
     }
 
-    /// <summary>Reads, waiting clients' syncs, keys of the former store, and members that are gone or never
-    /// were.</summary>
+    /// <summary>Covers v2 reads, SYNC requests, v2 keys, and removed or unknown members.</summary>
     [Theory]
     [InlineData("QGET", "/0/version", "3.6.0")]
     [InlineData("DELETE", "/0/version", "")]
@@ -88,7 +88,7 @@ public sealed class OldRequestTests : IDisposable
         }
     }
 
-    /// <summary>Neither a frame nor an old request.</summary>
+    /// <summary>These bytes are neither an InternalRaftRequest nor a v2 request.</summary>
     [Theory]
     [InlineData("ff")]
     [InlineData("0a05")]
@@ -120,7 +120,7 @@ public sealed class OldRequestTests : IDisposable
     private string Picture() => string.Join('\n', _world.Store.Members.Members)
         + _world.Store.Members.Version + _world.Store.Kv.CurrentRevision;
 
-    // As gogo's encoder has it: every number is written, zero or not. Field 8 alone is a pointer, and is not.
+    // Encodes like gogo/protobuf, which writes numbers even if they are zero. Only field 8 is a pointer and is omitted.
     private KvError Apply(string method, string path, string value, bool isFramed)
     {
         var stream = new MemoryStream();

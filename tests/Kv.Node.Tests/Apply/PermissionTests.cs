@@ -6,8 +6,8 @@ using Kind = Authpb.Permission.Types.Type;
 
 namespace Kv.Node.Tests.Apply;
 
-/// <summary>What a user may do once auth is on. The user "u" may read from "r" up to "s", write from "w" up to "x", and
-/// both from "b" up to "c".</summary>
+/// <summary>Tests permissions with auth enabled. User "u" can read ["r", "s"), write ["w", "x"), and do both in ["b",
+/// "c").</summary>
 public sealed class PermissionTests : IDisposable
 {
     private const long OwnLease = 11;
@@ -84,8 +84,8 @@ public sealed class PermissionTests : IDisposable
         Assert.True(error == KvError.None, $"{what}: {error}");
     }
 
-    /// <summary>What etcd does not look at as it applies an entry, we do not either: else the two would part. It is
-    /// checked where it is called.</summary>
+    /// <summary>Apply-time checks must match etcd's exactly, or a mixed cluster would diverge. Lease grants and
+    /// compactions are checked by the gRPC handler instead.</summary>
     [Theory]
     [MemberData(nameof(Requests))]
     public void Without_a_name_no_keys_and_no_users_are_changed(string what, InternalRaftRequest request, bool _)
@@ -112,7 +112,7 @@ public sealed class PermissionTests : IDisposable
         Assert.Equal(KvError.PermissionDenied, _world.Put("w", userName: "gone"));
     }
 
-    /// <summary>Who was let in before a change is checked again after it.</summary>
+    /// <summary>A request that was authorized before an auth change is checked again when it is applied.</summary>
     [Fact]
     public void A_request_from_before_a_change_of_auth_is_refused()
     {
@@ -126,8 +126,8 @@ public sealed class PermissionTests : IDisposable
         Assert.Equal(KvError.AuthOldRevision, _world.Apply(put.Clone(), "root", before));
     }
 
-    /// <summary>As in etcd 3.5 and 3.7: a change of users is root's, and may come from before another one. A lease too
-    /// is granted, and root may end one. Members that disagree about this have different stores from then on.</summary>
+    /// <summary>As in etcd 3.5 and 3.7, a stale auth revision does not prevent root's user changes, lease grants or
+    /// root's lease revocations. Members that disagreed on this would diverge.</summary>
     [Fact]
     public void What_is_no_key_of_a_user_is_applied_even_if_auth_has_changed()
     {
@@ -146,7 +146,8 @@ public sealed class PermissionTests : IDisposable
         Assert.Equal(KvError.AuthOldRevision, _world.Apply(revoke, "u", before));
     }
 
-    /// <summary>Its letters are what nobody can guess; a member whose tokens are signed logs none.</summary>
+    /// <summary>The random prefix is what makes a token secret. A member that uses JWT proposes an empty prefix, which
+    /// must not become a token.</summary>
     [Fact]
     public void A_token_without_letters_is_none()
     {
@@ -160,7 +161,7 @@ public sealed class PermissionTests : IDisposable
         var request = new InternalRaftRequest { Authenticate = new() { Name = "u", SimpleToken = "prefix" } };
         Must(request);
         string token = Assert.IsType<AuthenticateResponse>(_world.Answer).Token;
-        Assert.Equal($"prefix.{_world.Index - 1}", token); // as etcd 3.5 and later have it
+        Assert.Equal($"prefix.{_world.Index - 1}", token); // as in etcd 3.5 and later
         Assert.Equal("u", _world.Tokens.UserOf[token]);
         request.Authenticate.Name = "gone";
         Assert.Equal(KvError.AuthFailed, _world.Apply(request));
@@ -186,7 +187,7 @@ public sealed class PermissionTests : IDisposable
         Must(new() { AuthDisable = new() }, "root");
         Assert.Empty(_world.Tokens.UserOf);
         Assert.Equal(KvError.AuthNotEnabled, _world.Apply(new() { Authenticate = new() { Name = "u" } }));
-        Assert.Equal(KvError.None, _world.Put("z")); // of nobody, and nobody asks
+        Assert.Equal(KvError.None, _world.Put("z")); // anonymous writes work again
     }
 
     private static InternalRaftRequest Put(string key, Action<PutRequest>? change = null)

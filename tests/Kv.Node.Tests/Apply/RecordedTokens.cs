@@ -2,7 +2,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Apply;
 
-/// <summary>Notes what the log says about tokens.</summary>
+/// <summary>Records the tokens that applied entries add and revoke.</summary>
 internal sealed class RecordedTokens : ITokens
 {
     public Dictionary<string, string> UserOf { get; } = [];

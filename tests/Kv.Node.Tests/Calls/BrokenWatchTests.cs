@@ -3,7 +3,7 @@ using Grpc.Net.Client;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>Clients of Watch that send what is no request.</summary>
+/// <summary>Tests Watch clients that send malformed requests.</summary>
 public sealed class BrokenWatchTests
 {
     private static readonly Marshaller<byte[]> Bytes =
@@ -12,7 +12,8 @@ public sealed class BrokenWatchTests
     private static readonly Method<byte[], byte[]> Watch =
         new(MethodType.DuplexStreaming, "etcdserverpb.Watch", "Watch", Bytes, Bytes);
 
-    /// <summary>Many times, as what ends it and what waits for its end meet within microseconds.</summary>
+    /// <summary>Repeated many times, because the race between the reader and the writer lasts only microseconds.
+    /// </summary>
     [Fact]
     public async Task A_quiet_stream_ends_at_once()
     {
@@ -32,7 +33,7 @@ public sealed class BrokenWatchTests
     {
         using AsyncDuplexStreamingCall<byte[], byte[]> call =
             calls.AsyncDuplexStreamingCall(Watch, host: null, default);
-        await call.RequestStream.WriteAsync([0x0a, 0x7f]); // longer than it is
+        await call.RequestStream.WriteAsync([0x0a, 0x7f]); // a truncated field
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext());
         Assert.Equal(StatusCode.Internal, thrown.StatusCode);
     }

@@ -25,8 +25,8 @@ using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>Keys and leases over HTTP/2, on a member that leads, and has to ask its cluster about each write and each
-/// linearizable read: what the cluster says, and when, is up to the test.</summary>
+/// <summary>Serves KV and Lease calls over HTTP/2 on a fake leader. Every write and linearizable read waits for the
+/// cluster, and the test controls when and how it completes.</summary>
 internal sealed class CallServer : IAsyncDisposable
 {
     private const ulong Term = 1;
@@ -72,7 +72,7 @@ internal sealed class CallServer : IAsyncDisposable
             messageBytes: 1 << 20);
         var writes = new KvWrites(proposer, gate, quota, reads, txnOpsMax: 128, proposals);
         Clock = new LeaseClock(store.Leases, Time, new LeaseClockOptions());
-        var leader = new LeaderCalls(view, store.Members, peers: null!, Time, Eventually.Deadline); // not asked
+        var leader = new LeaderCalls(view, store.Members, peers: null!, Time, Eventually.Deadline); // unused
         var proof = new LeadershipProof(view, Time, ElectionTimeout);
         var desk = new LeaseDesk(store.Leases, Clock, log, new ProvenLeadership(_inbox, proof), Reads, leader);
 
@@ -101,12 +101,13 @@ internal sealed class CallServer : IAsyncDisposable
 
     public ManualTime Time { get; } = new();
 
-    /// <summary>What the apply lane has: entries are applied here, beside the reads.</summary>
+    /// <summary>The store. The test applies entries to it in place of the apply lane, concurrently with reads.
+    /// </summary>
     public AppliedWorld World { get; } = new();
 
     public LinearizableReads Reads { get; }
 
-    /// <summary>Leads from the start.</summary>
+    /// <summary>The lease clock, already promoted to leader.</summary>
     public LeaseClock Clock { get; }
 
     public KV.KVClient KeyValues => new(_channel);
@@ -117,12 +118,12 @@ internal sealed class CallServer : IAsyncDisposable
 
     public string Address => $"http://{_server.EndPoints[0]}";
 
-    /// <summary>What the node would end with.</summary>
+    /// <summary>Completes with the corruption error that would stop a real node.</summary>
     public Task<Exception> Damage => _damage.Task;
 
-    /// <param name="quotaBytes">0 for none.</param>
-    /// <param name="answerPatience">How long a client may take nothing of a large answer; by default longer than a test
-    /// takes.</param>
+    /// <param name="quotaBytes">The storage quota, or 0 for none.</param>
+    /// <param name="answerPatience">How long a client may stall while reading a large response. The default outlasts
+    /// any test.</param>
     public static async Task<CallServer> StartAsync(long quotaBytes = 0, TimeSpan? answerPatience = null)
     {
         var server = new CallServer(quotaBytes, answerPatience ?? Eventually.Deadline);
@@ -132,8 +133,7 @@ internal sealed class CallServer : IAsyncDisposable
         return server;
     }
 
-    /// <summary>Waits until the cluster is asked what is committed, and begins the round; whoever asks from now on
-    /// asks for another one.</summary>
+    /// <summary>Waits for the next ReadIndex round and starts it, so later readers need a new round.</summary>
     public async Task<ReadBatch> NextRoundAsync()
     {
         ReadBatch batch = await NextUnbegunRoundAsync();
@@ -141,10 +141,10 @@ internal sealed class CallServer : IAsyncDisposable
         return batch;
     }
 
-    /// <summary>The same, with the round left waiting.</summary>
+    /// <summary>Waits for the next ReadIndex round without starting it.</summary>
     public async Task<ReadBatch> NextUnbegunRoundAsync() => Assert.IsType<ReadBatch>(await NextAsync());
 
-    /// <summary>Waits until something is proposed, applies that, and returns it.</summary>
+    /// <summary>Waits for the next proposal, applies it and returns it.</summary>
     public async Task<InternalRaftRequest> ApplyNextAsync()
     {
         Proposal proposal = Assert.IsType<Proposal>(await NextAsync());
@@ -156,11 +156,11 @@ internal sealed class CallServer : IAsyncDisposable
         return InternalRaftRequest.Parser.ParseFrom(entry);
     }
 
-    /// <summary>Applies what another member was asked for.</summary>
+    /// <summary>Applies a request as if another member had proposed it.</summary>
     public void ApplyOfOthers(InternalRaftRequest request) =>
         _quota.OnApplied(request.ToByteArray(), World.Apply(request), reply: null);
 
-    /// <summary>Turns auth on. The users are root and "u", who may do all between "a" and "c".</summary>
+    /// <summary>Enables auth with two users: root, and "u", who can read and write ["a", "c").</summary>
     public void TurnAuthOn()
     {
         foreach ((string user, string role) in (ReadOnlySpan<(string, string)>)[("root", "root"), ("u", "role")])
@@ -181,7 +181,7 @@ internal sealed class CallServer : IAsyncDisposable
         Must(new() { AuthEnable = new() });
     }
 
-    /// <summary>The headers of a call that a user makes.</summary>
+    /// <summary>Headers that authenticate a call as the given user.</summary>
     public static Metadata As(string user) => new() { { "token", user } };
 
     public void BecomeLearner()
@@ -207,7 +207,7 @@ internal sealed class CallServer : IAsyncDisposable
         _metrics.Dispose();
     }
 
-    // One of two voters, so that it has to ask.
+    // The cluster has two voters, so the leader cannot confirm reads by itself.
     private static ReplicaView Leading()
     {
         var self = new NodeId(AppliedWorld.MemberId);
@@ -222,7 +222,7 @@ internal sealed class CallServer : IAsyncDisposable
         return view;
     }
 
-    // What the calls have posted to the replica, in order.
+    // Returns the next event that a call posted to the replica.
     private Task<object?> NextAsync() => Task.Run(() =>
     {
         ReplicaEvent[] buffer = [];

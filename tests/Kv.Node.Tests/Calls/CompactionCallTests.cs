@@ -6,12 +6,13 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>Whoever gives up history may ask to be answered when it is gone from the page file.</summary>
+/// <summary>Tests physical compaction, which responds only after the old revisions are removed from the page file.
+/// </summary>
 public sealed class CompactionCallTests
 {
     private static readonly CompactionRequest Physical = new() { Revision = 3, Physical = true };
 
-    // Of the timer by which what is under way is looked at.
+    // An upper bound on the interval at which the server polls a running compaction.
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
 
     [Fact]
@@ -26,7 +27,7 @@ public sealed class CompactionCallTests
         Assert.Equal(3, (await asked.WaitAsync(Eventually.Deadline)).Header.Revision);
     }
 
-    /// <summary>Who shortens a file next would find little that is free in it, else.</summary>
+    /// <summary>Otherwise a caller that defragments next would find little space to free.</summary>
     [Fact]
     public async Task Who_comes_second_is_refused_when_it_is_gone_and_not_before()
     {
@@ -69,7 +70,7 @@ public sealed class CompactionCallTests
         return server;
     }
 
-    /// <summary>Lets what was given up be taken away; before that, nobody was answered who waits for it.</summary>
+    /// <summary>Checks that the call is still waiting, then runs the compaction to completion.</summary>
     private static async Task FinishAsync(CallServer server, Task waiting)
     {
         await server.Time.WaitForTimerAsync(TimeSpan.Zero, Look);

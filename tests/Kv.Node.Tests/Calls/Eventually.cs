@@ -1,6 +1,6 @@
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>Waits for what other threads will bring about, for as long as a test may wait for anything.</summary>
+/// <summary>Polls for a condition that other threads make true, up to the standard test deadline.</summary>
 internal static class Eventually
 {
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
@@ -19,7 +19,7 @@ internal static class Eventually
         }
     }
 
-    /// <summary>The number that stays the same for a while.</summary>
+    /// <summary>Waits until the number stops changing and returns it.</summary>
     public static async Task<long> SettlesAsync(Func<long> number)
     {
         using var timer = new PeriodicTimer(Quiet);

@@ -4,12 +4,12 @@ using Kv.Replication;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>Leases that are kept alive at the leader.</summary>
+/// <summary>Tests lease renewals on the leader.</summary>
 public sealed class KeepAliveTests
 {
     private const long LeaseId = 5;
 
-    /// <summary>Another may lead by now, and have let somebody else have the lock that hangs on the lease.</summary>
+    /// <summary>A new leader may already have expired the lease and given its lock to another client.</summary>
     [Fact]
     public async Task A_lease_is_kept_alive_once_the_cluster_says_that_this_member_leads()
     {
@@ -24,7 +24,7 @@ public sealed class KeepAliveTests
         round.Finish(ReadOutcome.Confirmed);
         Assert.Equal(60, await first.WaitAsync(Eventually.Deadline));
 
-        // For a while it need not ask again.
+        // The leadership confirmation is reused for a short time.
         Assert.Equal(60, await KeepAsync(call).WaitAsync(Eventually.Deadline));
 
         server.Time.Advance(CallServer.ElectionTimeout);
@@ -33,7 +33,7 @@ public sealed class KeepAliveTests
         Assert.Equal(60, await late.WaitAsync(Eventually.Deadline));
     }
 
-    /// <summary>Its client was granted it by a member that had applied that already.</summary>
+    /// <summary>Another member may have applied and acknowledged the grant before this one.</summary>
     [Fact]
     public async Task A_lease_is_not_said_to_be_gone_before_all_is_applied_that_was_committed()
     {

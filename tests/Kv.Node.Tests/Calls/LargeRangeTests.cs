@@ -8,7 +8,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>Ranges that are sent from the pages they lie in, which are kept for as long as that takes.</summary>
+/// <summary>Tests large ranges, which are streamed from the store's pages and pin them until they are sent.</summary>
 public sealed class LargeRangeTests
 {
     private const int Keys = 30;
@@ -33,7 +33,7 @@ public sealed class LargeRangeTests
         using HttpResponseMessage response = await http.SendAsync(
             request, HttpCompletionOption.ResponseHeadersRead, TestContext.Current.CancellationToken);
 
-        // The store's own view moves on with each commit; what the client has is that of before.
+        // A commit gives the store a new read transaction, so only the client's call holds the old one.
         server.World.Put("a");
         server.World.Store.Backend.ForceCommit();
         await Eventually.HoldsAsync(

@@ -7,7 +7,8 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>What a client is told was true at a moment after it asked, unless it said that the past will do.</summary>
+/// <summary>Unless a read is serializable, it must return data that was current at some point after the call began.
+/// </summary>
 public sealed class LinearizableReadTests
 {
     private const long LeaseId = 5;
@@ -21,7 +22,7 @@ public sealed class LinearizableReadTests
 
     public static TheoryData<string> Calls => ["range", "stream", "txn", "mixed txn", "lease"];
 
-    /// <summary>Each of them is answered with what was written while the cluster was asked.</summary>
+    /// <summary>Each kind of read must see a write that was applied during its ReadIndex round.</summary>
     [Theory]
     [MemberData(nameof(Calls))]
     public async Task A_read_is_answered_when_the_cluster_has_confirmed_it(string call)
@@ -65,7 +66,7 @@ public sealed class LinearizableReadTests
         Assert.Equal(1, (await server.KeyValues.TxnAsync(txn)).Responses[0].ResponseRange.Count);
     }
 
-    /// <summary>A round that has begun may not know of what was committed since.</summary>
+    /// <summary>A round that has already started may miss later commits, so new readers cannot join it.</summary>
     [Fact]
     public async Task Readers_share_a_round_until_it_begins()
     {
@@ -84,7 +85,7 @@ public sealed class LinearizableReadTests
         await late.WaitAsync(Eventually.Deadline);
     }
 
-    /// <summary>While no leader answers, rounds are given up that were waiting for the one before.</summary>
+    /// <summary>If no leader responds, a round can time out while it is still waiting for the previous one.</summary>
     [Fact]
     public async Task A_round_that_was_given_up_before_it_began_is_shared_by_nobody_who_comes_later()
     {
@@ -115,7 +116,7 @@ public sealed class LinearizableReadTests
         }
     }
 
-    // What the call says of the value of "a"; of the lease, which key it has.
+    // Returns the value of "a" or, for the lease call, the key attached to the lease.
     private static async Task<string> CallAsync(CallServer server, string call)
     {
         switch (call)

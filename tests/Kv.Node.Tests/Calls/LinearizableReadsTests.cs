@@ -5,7 +5,7 @@ using Kv.Server.Calls;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>Readers that share rounds of asking the cluster.</summary>
+/// <summary>Tests how readers share ReadIndex rounds.</summary>
 public sealed class LinearizableReadsTests
 {
     [Fact]
@@ -20,7 +20,7 @@ public sealed class LinearizableReadsTests
         Assert.NotSame(first, next);
         var write = new PutRequest { Key = ByteString.CopyFromUtf8("k") };
         Task<PutResponse> put = server.KeyValues.PutAsync(write).ResponseAsync;
-        await server.ApplyNextAsync(); // so nothing was asked for before it
+        await server.ApplyNextAsync(); // proves that no round was queued before the put
         await put.WaitAsync(Eventually.Deadline);
         Assert.Same(next, server.Reads.Join());
 

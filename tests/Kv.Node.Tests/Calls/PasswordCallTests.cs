@@ -6,10 +6,10 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>Passwords, from the call of who sets them to that of who logs in.</summary>
+/// <summary>Tests setting passwords and logging in through the Auth service.</summary>
 public sealed class PasswordCallTests
 {
-    /// <summary>As in etcd since 3.6. That of 3.5 lets whoever says nothing in.</summary>
+    /// <summary>This matches etcd 3.6 and later. etcd 3.5 accepts a login with an empty password.</summary>
     [Fact]
     public async Task An_empty_password_lets_nobody_in()
     {
@@ -27,7 +27,8 @@ public sealed class PasswordCallTests
         Assert.Equal(hashed, await ChangeAsync(server, hashed));
     }
 
-    /// <summary>The member may be behind: that auth is on was acknowledged elsewhere before the user came.</summary>
+    /// <summary>This member may lag: another member may have acknowledged AuthEnable before the login arrived.
+    /// </summary>
     [Fact]
     public async Task Whether_users_log_in_at_all_is_asked_of_the_cluster()
     {
@@ -46,7 +47,7 @@ public sealed class PasswordCallTests
         return server;
     }
 
-    // Returns what was logged.
+    // Returns the request as it was proposed.
     private static async Task<AuthUserChangePasswordRequest> ChangeAsync(
         CallServer server, AuthUserChangePasswordRequest change)
     {

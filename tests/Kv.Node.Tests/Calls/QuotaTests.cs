@@ -7,8 +7,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>When there is no room, what needs some is refused where it is asked for, and never gets into the
-/// log.</summary>
+/// <summary>When the quota is exceeded, requests that need space are rejected before they are proposed.</summary>
 public sealed class QuotaTests
 {
     private static readonly AlarmRequest NoSpace = new()
@@ -26,13 +25,14 @@ public sealed class QuotaTests
         Assert.Equal(NoSpace, (await server.ApplyNextAsync()).Alarm);
         await Task.WhenAll(puts);
 
-        // Nothing else was proposed: what is applied next is what has no cost.
+        // Nothing else was proposed: the next entry is this delete, which needs no quota.
         Task<TxnResponse> deletion = server.KeyValues.TxnAsync(Some.Txn(["-a"])).ResponseAsync;
         Assert.NotNull((await server.ApplyNextAsync()).Txn);
         await deletion.WaitAsync(Eventually.Deadline);
     }
 
-    /// <summary>Those are applied, whatever room there is here: all members must do the same.</summary>
+    /// <summary>Committed writes are applied even above the local quota, because all members must stay identical.
+    /// </summary>
     [Fact]
     public async Task Writes_that_came_in_by_other_members_raise_the_alarm_too()
     {

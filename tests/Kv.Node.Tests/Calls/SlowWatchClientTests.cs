@@ -5,14 +5,14 @@ using Grpc.Net.Client;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>Clients of Watch that do not read: what they can make a node keep is bounded, and when they read at last
-/// nothing is missing.</summary>
+/// <summary>Tests Watch clients that stop reading. The node's buffering must stay bounded, and nothing may be lost when
+/// they resume.</summary>
 public sealed class SlowWatchClientTests
 {
     private const int Offered = 40_000;
 
-    // Answers that lie in the window the client granted and in the buffers of the connection, each of some 30 bytes;
-    // and those that may wait here.
+    // The number of responses (about 30 bytes each) that fit in the client's flow-control window, the connection's
+    // buffers and the server's queue.
     private const int ListenedMax = 12_000;
     private const int ListenedMin = 1000;
 
@@ -51,7 +51,7 @@ public sealed class SlowWatchClientTests
         Task asking = AskAsync(silent, Create("k"));
         await Eventually.SettlesAsync(() => server.Received);
 
-        // Not even on the same connection.
+        // Other streams are not blocked, even on the same connection.
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> other = new Watch.WatchClient(channel).Watch();
         await other.RequestStream.WriteAsync(Create("k"));
         Assert.True((await NextAsync(other)).Created);

@@ -10,14 +10,15 @@ using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>What is checked where a user calls, and not again in the log. The user "u" may do all between "a" and
-/// "c".</summary>
+/// <summary>Tests permission checks that happen only in the gRPC handlers, not at apply time. User "u" can read and
+/// write ["a", "c").</summary>
 public sealed class UserCallTests
 {
     private const long OwnLease = 11;
     private const long ForeignLease = 12;
 
-    /// <summary>The member may be behind: what another has acknowledged before the read came counts.</summary>
+    /// <summary>This member may lag, but must honor a grant that another member acknowledged before the read arrived.
+    /// </summary>
     [Theory]
     [InlineData("range")]
     [InlineData("txn")]
@@ -33,7 +34,8 @@ public sealed class UserCallTests
         await answer.WaitAsync(Eventually.Deadline);
     }
 
-    /// <summary>Whoever was let in before a change of auth must not be told what that may have forbidden.</summary>
+    /// <summary>A caller that was authorized before an auth change must not receive data that may now be forbidden.
+    /// </summary>
     [Fact]
     public async Task A_stream_during_which_auth_changes_is_refused_the_rest()
     {
@@ -52,7 +54,8 @@ public sealed class UserCallTests
         Assert.Equal(Refusal.ToStatus(KvError.AuthOldRevision), thrown.Status);
     }
 
-    /// <summary>The member may be behind: that auth is on was acknowledged elsewhere before the read came.</summary>
+    /// <summary>This member may lag: another member may have acknowledged AuthEnable before the read arrived.
+    /// </summary>
     [Theory]
     [InlineData("range")]
     [InlineData("txn")]
@@ -71,7 +74,7 @@ public sealed class UserCallTests
         Assert.Equal(Refusal.ToStatus(KvError.UserEmpty), thrown.Status);
     }
 
-    /// <summary>As in etcd: first the request itself, then the cluster is asked, then it is the user's turn.</summary>
+    /// <summary>The order is etcd's: validate the request, wait for the read index, then check permissions.</summary>
     [Fact]
     public async Task What_may_not_be_read_is_refused_once_the_cluster_was_asked()
     {
@@ -91,13 +94,13 @@ public sealed class UserCallTests
         }
     }
 
-    /// <summary>Whoever keeps a lease alive keeps its keys.</summary>
+    /// <summary>Renewing a lease also keeps its keys alive, so it requires write permission on them.</summary>
     [Fact]
     public async Task A_lease_is_kept_alive_by_those_who_may_write_its_keys()
     {
         await using CallServer server = await StartAsync();
         Task<long> own = KeepAliveAsync(server, OwnLease, "u");
-        (await server.NextRoundAsync()).Finish(ReadOutcome.Confirmed); // it leads; that is good for the others too
+        (await server.NextRoundAsync()).Finish(ReadOutcome.Confirmed); // later calls reuse this
         Assert.Equal(60, await own);
         Assert.Equal(60, await KeepAliveAsync(server, ForeignLease, "root"));
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => KeepAliveAsync(server, ForeignLease, "u"));
@@ -130,7 +133,7 @@ public sealed class UserCallTests
         }
     }
 
-    /// <summary>Five minutes from its last use, as in etcd.</summary>
+    /// <summary>A token expires five minutes after its last use, as in etcd.</summary>
     [Fact]
     public void A_token_lives_for_as_long_as_it_is_used()
     {

@@ -44,7 +44,7 @@ internal sealed class WatchServer : IAsyncDisposable
 
     public WatchHub Hub { get; }
 
-    /// <summary>Requests taken from clients.</summary>
+    /// <summary>The number of requests read from clients.</summary>
     public long Received => _server.Methods.Single().Counts.Received;
 
     private string Address => $"http://127.0.0.1:{((IPEndPoint)_server.EndPoints[0]).Port}";
@@ -56,7 +56,7 @@ internal sealed class WatchServer : IAsyncDisposable
         return server;
     }
 
-    /// <summary>A connection of its own, on which the client grants as little as HTTP/2 lets it.</summary>
+    /// <summary>Opens a new connection with the smallest flow-control window that the client allows.</summary>
     public GrpcChannel Connect() => GrpcChannel.ForAddress(
         Address,
         new GrpcChannelOptions

@@ -4,8 +4,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Cli;
 
-/// <summary>Of each injury that was done to a data directory of etcd's, <c>kv-node check</c> says what and
-/// where.</summary>
+/// <summary>Damages etcd data directories in various ways and checks that <c>kv-node check</c> reports each problem and
+/// its location.</summary>
 public sealed class DirectoryCheckTests
 {
     [Theory]
@@ -45,8 +45,8 @@ public sealed class DirectoryCheckTests
                 && each.ToString().Contains(finding, StringComparison.Ordinal));
     }
 
-    /// <summary>The end of the log was lost, and with it entries that the page file has taken in: etcd starts on
-    /// this.</summary>
+    /// <summary>The WAL has lost its tail, including entries already applied to the page file. etcd starts in this
+    /// state.</summary>
     [Fact]
     public void A_page_file_ahead_of_its_log_is_damage()
     {

@@ -4,7 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Cli;
 
-/// <summary><c>copy</c>: what is kept of a member before it is forced to go on alone.</summary>
+/// <summary>Tests the <c>copy</c> command, which backs up a member's data before a forced new cluster.</summary>
 public sealed class DirectoryCopyTests
 {
     [Fact]
@@ -77,7 +77,7 @@ public sealed class DirectoryCopyTests
             }
             catch (SimulatedCrashException)
             {
-                // The power went.
+                // The simulated power failure.
             }
 
             disk.Crash();

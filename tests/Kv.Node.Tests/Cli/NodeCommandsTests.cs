@@ -5,7 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Cli;
 
-/// <summary>On files that real etcd servers wrote, with what etcd's own tools said of them.</summary>
+/// <summary>Runs the CLI commands on files written by real etcd servers and compares the output with that of etcd's
+/// tools.</summary>
 public sealed class NodeCommandsTests
 {
     public static TheoryData<string> Versions => ["3.4.23", "3.5.30", "3.6.13", "3.7.1"];
@@ -22,7 +23,7 @@ public sealed class NodeCommandsTests
 
         foreach (JsonProperty property in status.EnumerateObject())
         {
-            // What counts as a key has changed with 3.6; this is the new count for all.
+            // etcd 3.6 changed how keys are counted. kv-node uses the new count for all versions.
             if (property.Name != "totalKey" || string.CompareOrdinal(version, "3.6") > 0)
                 Assert.Equal(property.Value.ToString(), answer.GetProperty(property.Name).ToString());
         }

@@ -6,7 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Cli;
 
-/// <summary>From snapshots that real etcd servers wrote.</summary>
+/// <summary>Tests restoring snapshots written by real etcd servers.</summary>
 public sealed class SnapshotRestoreTests
 {
     [Theory]
@@ -30,7 +30,7 @@ public sealed class SnapshotRestoreTests
             NodeCommandsTests.Run("hashkv", Path.Combine(data, "member/snap/db")).Output);
     }
 
-    /// <summary>The ids are those that etcd computes for the same settings.</summary>
+    /// <summary>The IDs must equal those that etcd computes for the same settings.</summary>
     [Fact]
     public void Members_are_those_of_the_new_cluster_and_no_others()
     {

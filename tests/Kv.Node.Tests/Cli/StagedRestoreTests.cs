@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Cli;
 
-/// <summary><c>snapshot restore --from</c>, as the container runs it that prepares the volume of a pod: it may be
-/// ended at any moment, and is started again whenever its pod is.</summary>
+/// <summary>Tests <c>snapshot restore --from</c>, which prepares a pod's volume. Its container can be killed at any
+/// time, and runs again on every pod start.</summary>
 public sealed class StagedRestoreTests
 {
     private const string Older = "3.5.30-snapshot.db";
@@ -90,8 +90,8 @@ public sealed class StagedRestoreTests
             NodeCommandsTests.Run("snapshot", "restore", "--data-dir", directory["data"]));
     }
 
-    /// <summary>The volume was emptied below a pod that had data: what the snapshot holds is not what its member
-    /// promised since.</summary>
+    /// <summary>The pod's volume was wiped. Restoring the snapshot again would lose everything that the member has
+    /// acknowledged since.</summary>
     [Fact]
     public void A_pod_that_had_data_is_given_none_a_second_time()
     {
@@ -130,7 +130,7 @@ public sealed class StagedRestoreTests
             }
             catch (SimulatedCrashException)
             {
-                // The power went.
+                // The simulated power failure.
             }
 
             disk.Crash();

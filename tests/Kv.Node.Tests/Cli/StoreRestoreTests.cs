@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Node.Tests.Cli;
 
-/// <summary><c>snapshot restore --from s3://...</c>, with a service that has one object.</summary>
+/// <summary>Tests <c>snapshot restore --from s3://...</c> against a fake S3 service with one object.</summary>
 public sealed class StoreRestoreTests : IAsyncLifetime
 {
     private const string Snapshot = "3.5.30-snapshot.db";
@@ -93,7 +93,7 @@ public sealed class StoreRestoreTests : IAsyncLifetime
             return;
         }
 
-        // As of what was uploaded in parts: nobody takes it for the MD5 of the content.
+        // A multipart ETag, so the SDK does not verify it as an MD5 of the content.
         answer.Headers.ETag = "\"0123456789abcdef0123456789abcdef-1\"";
         answer.ContentLength = _content.Length;
         if (call.Request.Method == HttpMethods.Get)

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Node.Tests.Configuration;
 
-/// <summary>What the settings come to; what is refused stands in the transcripts.</summary>
+/// <summary>Tests valid configurations. The transcript tests cover invalid ones.</summary>
 public sealed class ConfigurationReaderTests
 {
     [Fact]

@@ -4,10 +4,10 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Configuration;
 
-/// <summary>What the node makes of its arguments, variables and file, read as a conversation. <c>yaml LINE</c> writes a
-/// line of the file <c>node.yaml</c>; <c>start FLAGS</c>, with variables before it, reads them all; <c>start-again</c>
-/// does so on a data directory that has been lived in. For TLS there are <c>good.crt</c> and <c>.key</c>,
-/// <c>other.key</c>, <c>ca.crt</c>, <c>good.crl</c> and <c>empty.pem</c>.</summary>
+/// <summary>Transcript tests for flags, environment variables and the configuration file. <c>yaml LINE</c> appends a
+/// line to <c>node.yaml</c>. <c>start FLAGS</c> reads the configuration and may be preceded by variables.
+/// <c>start-again</c> does the same for a member that has data. The available TLS files are <c>good.crt</c>,
+/// <c>good.key</c>, <c>other.key</c>, <c>ca.crt</c>, <c>good.crl</c> and <c>empty.pem</c>.</summary>
 public sealed class ConfigurationTranscripts
 {
     private static readonly Dictionary<string, string> TlsFiles = MakeTlsFiles();

@@ -4,7 +4,8 @@ using Kv.Server.Configuration;
 
 namespace Kv.Node.Tests.Configuration;
 
-/// <summary>Whether a setting is given by a flag, a variable or the file, it comes to the same.</summary>
+/// <summary>Each setting must have the same effect as a flag, an environment variable or a key in the configuration
+/// file.</summary>
 public sealed class FlagSourcesTests
 {
     // No settings of the node, files that are read, and DNS lookups: those stand in the transcripts.
@@ -29,7 +30,7 @@ public sealed class FlagSourcesTests
         ["v2-deprecation"] = "write-only-drop-data",
     };
 
-    // What means nothing without another setting.
+    // Flags that take effect only together with another flag.
     private static readonly Dictionary<string, (string Name, string Value)> Companions = new(StringComparer.Ordinal)
     {
         ["auto-compaction-mode"] = ("auto-compaction-retention", "5"),
@@ -90,7 +91,7 @@ public sealed class FlagSourcesTests
         _ => "other",
     };
 
-    /// <summary>All that a configuration holds, by the names of its properties.</summary>
+    /// <summary>Formats all properties of a configuration, for comparison.</summary>
     private static string Describe(object? value) => value switch
     {
         null => "null",

@@ -8,7 +8,7 @@ public sealed class FlagTableTests
     private const string Begin = "<!-- flags: generated from FlagList.cs; run FlagTableTests with KV_REWRITE=1 -->\n";
     private const string End = "<!-- end of flags -->\n";
 
-    /// <summary>etcd's flags, as its documents list them.</summary>
+    /// <summary>Flags listed in etcd's documentation.</summary>
     private static readonly string[] Etcd =
     [
         "name", "data-dir", "wal-dir", "snapshot-count", "heartbeat-interval", "election-timeout", "listen-peer-urls",

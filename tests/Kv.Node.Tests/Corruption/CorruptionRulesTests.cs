@@ -4,7 +4,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Corruption;
 
-/// <summary>What follows from the hashes that members have, and what does not.</summary>
+/// <summary>Tests the conclusions drawn from members' hashes.</summary>
 public sealed class CorruptionRulesTests
 {
     private const ulong Self = 1;
@@ -16,13 +16,13 @@ public sealed class CorruptionRulesTests
     [Theory]
     [InlineData(0xA, 10, false)]
     [InlineData(0xB, 10, true)]
-    [InlineData(0xB, 9, false)] // of another compaction: proves nothing
+    [InlineData(0xB, 9, false)] // different compact revision: not comparable
     [InlineData(0xB, 11, false)]
     public void Hashes_of_one_compaction_are_equal_or_a_member_is_wrong(uint hash, long compacted, bool differ) =>
         Assert.Equal(differ, CorruptionRules.Differ(Own, new PeerHash(Revision, hash, compacted, Revision)));
 
-    /// <summary>The first is the leader's hash; ? of a member that did not answer, ! of one that compared from another
-    /// compaction on. Member 0 is "somebody".</summary>
+    /// <summary>Each letter is a member's hash, with the leader first. ? means no response, and ! means a different
+    /// compact revision. An alarm for member 0 means that the corrupt member is unknown.</summary>
     [Theory]
     [InlineData("a a a", "", true, true)]
     [InlineData("a a b", "3", true, true)]
@@ -55,9 +55,9 @@ public sealed class CorruptionRulesTests
     [InlineData(20, 10, 0xA, "")]
     [InlineData(20, 10, 0xB, "Hash")]
     [InlineData(20, 9, 0xB, "")]
-    [InlineData(25, 10, 0xA, "")] // more than the leader had when it asked, not more than it has now
+    [InlineData(25, 10, 0xA, "")] // between the leader's revisions before and after
     [InlineData(26, 10, 0xA, "AheadOfLeader")]
-    [InlineData(20, 12, 0xB, "")] // compacted meanwhile, as the leader has
+    [InlineData(20, 12, 0xB, "")] // both compacted during the check
     [InlineData(20, 13, 0xB, "CompactedBeyondLeader")]
     [InlineData(26, 13, 0xB, "AheadOfLeader CompactedBeyondLeader")]
     public void No_member_is_ahead_of_its_leader(long current, long compacted, uint hash, string faults)

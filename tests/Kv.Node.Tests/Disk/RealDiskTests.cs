@@ -34,7 +34,7 @@ public sealed class RealDiskTests : IDisposable
         Assert.Equal("700", Mode(_temp["a"]));
         Assert.Equal("700", Mode(_temp["a/b/c"]));
         Assert.Equal("600", Mode(_temp["a/b/c/f"]));
-        _disk.CreateDirectory(_temp["a/b/c"]); // there already, which is fine
+        _disk.CreateDirectory(_temp["a/b/c"]); // already exists: no error
     }
 
     [Fact]

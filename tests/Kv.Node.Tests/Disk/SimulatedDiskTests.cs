@@ -3,8 +3,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Disk;
 
-/// <summary>The twin must lose what a disk may lose, or the crash tests built on it prove nothing; and must keep what a
-/// disk must keep, or they prove too much.</summary>
+/// <summary>The simulated disk must lose everything that a real disk can lose, or the crash tests would miss bugs. It
+/// must keep everything that a real disk keeps, or they would report false failures.</summary>
 public sealed class SimulatedDiskTests
 {
     [Fact]
@@ -139,8 +139,8 @@ public sealed class SimulatedDiskTests
         Assert.Empty(disk.List("/d"));
     }
 
-    /// <summary>Each change is a moment to crash at; after it nothing works until the power is back, and what was open
-    /// before never again.</summary>
+    /// <summary>Every modifying operation is a possible crash point. After a crash, all operations fail until power is
+    /// restored, and files opened earlier stay unusable.</summary>
     [Fact]
     public void The_power_goes_at_the_operation_asked_for()
     {

@@ -9,7 +9,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Gateway;
 
-/// <summary>Against Google's own reader and writer of the JSON form, on the recorded requests and answers.</summary>
+/// <summary>Compares the gateway's JSON conversion with Google.Protobuf's, using recorded requests and responses.
+/// </summary>
 public sealed class JsonRequestTests
 {
     private static readonly JsonParser Twin = new(JsonParser.Settings.Default.WithIgnoreUnknownFields(true));
@@ -159,7 +160,7 @@ public sealed class JsonRequestTests
         Assert.Equal("a", ((RangeRequest)Read(unknown, RangeRequest.Descriptor)).Key.ToStringUtf8());
     }
 
-    /// <summary>A body that was altered is refused or is a message; there is no third.</summary>
+    /// <summary>A mutated body must either be rejected cleanly or produce a valid message.</summary>
     [Theory]
     [Seeds(5)]
     public void Altered_bodies_end_in_one_of_two_ways(int seed)

@@ -11,7 +11,7 @@ public sealed class JsonScannerTests
 
     [Theory]
     [InlineData("{'a':1}", @"invalid character '\'' looking for beginning of object key string")]
-    [InlineData("ÿ", "invalid character 'Ã' looking for beginning of value")] // etcd too looks at bytes
+    [InlineData("ÿ", "invalid character 'Ã' looking for beginning of value")] // as in etcd
     [InlineData("{\"a\" 1}", "invalid character '1' after object key")]
     [InlineData("{\"a\":1 2}", "invalid character '2' after object key:value pair")]
     [InlineData("[1 2]", "invalid character '2' after array element")]
@@ -67,8 +67,8 @@ public sealed class JsonScannerTests
         Assert.Equal("exceeded max depth", Scan(text, piece: 4096, out _).Problem);
     }
 
-    /// <summary>Of texts that nobody thought of, it takes those that .NET's reader takes, in whatever pieces they
-    /// come.</summary>
+    /// <summary>For random texts split into random chunks, the scanner accepts exactly what .NET's JSON reader accepts.
+    /// </summary>
     [Theory]
     [Seeds(20)]
     public void Takes_what_is_JSON_and_nothing_else(int seed)
@@ -106,7 +106,7 @@ public sealed class JsonScannerTests
         return scanner;
     }
 
-    // Mostly JSON, of which a letter or two may have been altered.
+    // Generates valid JSON, then changes up to two characters.
     private static byte[] RandomText(Random random)
     {
         var text = new StringBuilder();

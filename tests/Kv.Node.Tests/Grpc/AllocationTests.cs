@@ -7,8 +7,8 @@ namespace Kv.Node.Tests.Grpc;
 [CollectionDefinition(nameof(AllocationTests), DisableParallelization = true)]
 public sealed class AllocationMeasurements;
 
-/// <summary>What a call costs the garbage collector, the server included. The client sends bytes made beforehand,
-/// so that what is allocated is allocated by the server.</summary>
+/// <summary>Measures allocations per call. The client sends prebuilt bytes, so all allocations are the server's.
+/// </summary>
 [Collection(nameof(AllocationTests))]
 public sealed class AllocationTests
 {
@@ -17,7 +17,7 @@ public sealed class AllocationTests
 
     [Theory]
     [InlineData((byte)1, 64)]
-    [InlineData(RawEcho.Later, 1000)] // what waits has to be remembered
+    [InlineData(RawEcho.Later, 1000)] // an asynchronous call allocates its state
     public async Task A_raw_call_allocates_next_to_nothing(byte wish, double mostBytes)
     {
         await using NotesServer server = await NotesServer.StartAsync();

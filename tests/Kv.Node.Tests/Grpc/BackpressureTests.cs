@@ -8,7 +8,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Requests that are left unread while the server has enough to do.</summary>
+/// <summary>Tests that a busy server pauses reading requests.</summary>
 public sealed class BackpressureTests
 {
     private const string Write = "/kv.test.Raw/Write";
@@ -35,7 +35,8 @@ public sealed class BackpressureTests
         Assert.Equal(Many, _begun);
     }
 
-    /// <summary>It is read on, if slowly.</summary>
+    /// <summary>The server must keep reading slowly, because a later request may be needed to finish the earlier calls.
+    /// </summary>
     [Fact]
     public async Task What_ends_the_calls_may_be_behind_them()
     {

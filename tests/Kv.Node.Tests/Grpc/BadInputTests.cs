@@ -7,7 +7,7 @@ using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>What a client may get wrong, and what it is told.</summary>
+/// <summary>Tests the errors returned for malformed requests.</summary>
 public sealed class BadInputTests : IAsyncLifetime
 {
     private const string Echo = "/kv.test.Notes/Echo";
@@ -139,7 +139,7 @@ public sealed class BadInputTests : IAsyncLifetime
     [InlineData(1, StatusCode.ResourceExhausted)]
     public async Task A_compressed_message_may_become_as_large_as_the_limit_and_no_larger(int beyond, StatusCode code)
     {
-        const int Most = 2_097_152 - 4; // less the tag and length of the field
+        const int Most = 2_097_152 - 4; // minus the field's tag and length
         byte[] note = new Note { Payload = ByteString.CopyFrom(new byte[Most + beyond]) }.ToByteArray();
         using var compressed = new MemoryStream();
         using (var gzip = new GZipStream(compressed, CompressionLevel.Fastest, leaveOpen: true))

@@ -10,11 +10,12 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>How much the calls of a server may hold, and what becomes of those that would hold more.</summary>
+/// <summary>Tests the server's limits on concurrent calls and memory, and the rejection of calls that exceed them.
+/// </summary>
 public sealed class CallBudgetTests
 {
     private const int LargeBytes = 50_000;
-    private const int MuchBytes = 200_000; // more than anybody keeps for a client that takes nothing
+    private const int MuchBytes = 200_000; // more than is buffered for a stalled client
     private const string EchoPath = "/kv.test.Notes/Echo";
 
     private static readonly Status Full = new(StatusCode.ResourceExhausted, "too many requests");
@@ -178,11 +179,11 @@ public sealed class CallBudgetTests
             : [];
         Socket socket = RawHttp2.Connect(server.Port);
         socket.Send([.. RawHttp2.Preface, .. RawHttp2.Frame(RawHttp2.Settings, 0, 0, settings)]);
-        socket.Send(RawHttp2.Frame(RawHttp2.Settings, RawHttp2.Acknowledges, 0, [])); // else its small windows hold
+        socket.Send(RawHttp2.Frame(RawHttp2.Settings, RawHttp2.Acknowledges, 0, [])); // applies the server's windows
         return socket;
     }
 
-    // In frames of a size that every server takes.
+    // Splits the request into frames below HTTP/2's default maximum size.
     private static void AskForMuch(Socket socket, int stream)
     {
         const int FrameBytes = 10_000;
@@ -195,7 +196,7 @@ public sealed class CallBudgetTests
         }
     }
 
-    // A message's prefix, and none of its bytes.
+    // A DATA frame with only a message's length prefix.
     private static byte[] Beginning(int stream, int length)
     {
         byte[] prefix = new byte[5];

@@ -4,7 +4,7 @@ using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Calls that are given up, by either side or by the clock.</summary>
+/// <summary>Tests calls that are cancelled by the client, the server or a deadline.</summary>
 public sealed class CancellationTests : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -142,7 +142,7 @@ public sealed class CancellationTests : IAsyncLifetime
         }
     }
 
-    // The server counts a call when its method has ended, which the client does not wait for.
+    // Polls, because the server counts a call when its handler returns, which can be after the client has finished.
     private async Task EndsAsync(string method, StatusCode code)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));

@@ -6,7 +6,7 @@ using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Channels to several servers.</summary>
+/// <summary>Tests channels with several server addresses.</summary>
 public sealed class FailoverTests
 {
     [Fact]
@@ -93,7 +93,7 @@ public sealed class FailoverTests
         Assert.Equal(code, thrown.StatusCode);
     }
 
-    /// <summary>A server that ends a stream without a status has not said that all went well.</summary>
+    /// <summary>A stream that ends without a gRPC status must not count as a success.</summary>
     [Fact]
     public async Task An_answer_without_a_status_is_none()
     {
@@ -136,7 +136,7 @@ public sealed class FailoverTests
         Assert.Equal("Echo", call.GetTrailers().GetValue("echo-token"));
     }
 
-    /// <summary>An address where nobody listens: one that somebody did until now.</summary>
+    /// <summary>Returns an address with no listener, by binding a free port and releasing it.</summary>
     private static string Nowhere()
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
@@ -144,7 +144,7 @@ public sealed class FailoverTests
         return $"http://127.0.0.1:{((IPEndPoint)socket.LocalEndPoint!).Port}";
     }
 
-    /// <summary>Makes the server take calls for plain requests.</summary>
+    /// <summary>Removes the gRPC content type, so that the server treats calls as plain HTTP requests.</summary>
     private sealed class ChangedContentType(HttpMessageHandler inner) : DelegatingHandler(inner)
     {
         protected override Task<HttpResponseMessage> SendAsync(

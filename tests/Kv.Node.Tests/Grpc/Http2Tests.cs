@@ -10,13 +10,13 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>What a connection of HTTP/2 owes its client, frame by frame, and what it does not put up with.</summary>
+/// <summary>Frame-level tests of the HTTP/2 server, including its handling of misbehaving clients.</summary>
 public sealed class Http2Tests
 {
     private const byte Continuation = 9;
     private const string BlockPath = "/kv.test.Raw/Block";
 
-    /// <summary>The client of etcd 3.4 sends such.</summary>
+    /// <summary>The etcd 3.4 client sends authorities like these.</summary>
     [Theory]
     [InlineData("127.0.0.1:2379")]
     [InlineData("http://127.0.0.1:2379")]
@@ -56,7 +56,8 @@ public sealed class Http2Tests
         Assert.Equal(HttpStatusCode.RequestHeaderFieldsTooLarge, (await http.GetAsync(server.Address)).StatusCode);
     }
 
-    /// <summary>RFC 9113, 8.1: so that it does not send the rest for nothing.</summary>
+    /// <summary>RFC 9113, 8.1: after an early response, the server resets the stream so that the client stops sending.
+    /// </summary>
     [Fact]
     public async Task A_client_that_is_answered_before_it_has_asked_is_told_to_stop()
     {
@@ -70,7 +71,7 @@ public sealed class Http2Tests
         Assert.Equal([0, 0, 0, 0], frames[^1].Payload);
     }
 
-    /// <summary>Else a connection whose client gives up often enough may send nothing any more.</summary>
+    /// <summary>Otherwise cancelled calls would use up the connection's flow-control window and block it.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -147,7 +148,7 @@ public sealed class Http2Tests
         new StreamEnds(living).Await(1);
     }
 
-    /// <summary>Its first read says so at once, before there is anybody to tell.</summary>
+    /// <summary>The first read fails synchronously, before the connection is fully set up.</summary>
     [Fact]
     public async Task A_client_that_has_gone_before_its_connection_begins_leaves_nothing_behind()
     {
@@ -166,7 +167,7 @@ public sealed class Http2Tests
         Assert.Empty(faults);
     }
 
-    /// <summary>Each makes a server that does not look remember or do something for every frame.</summary>
+    /// <summary>Without a limit, each of these frames would cost the server memory or work.</summary>
     [Theory]
     [InlineData(RawHttp2.Ping)]
     [InlineData(RawHttp2.Settings)]
@@ -249,12 +250,12 @@ public sealed class Http2Tests
         {
             while (socket.Receive(rest) > 0)
             {
-                // Frames that had left before.
+                // Skip frames that were sent before the connection closed.
             }
         }
         catch (SocketException reset) when (reset.SocketErrorCode == SocketError.ConnectionReset)
         {
-            // As good.
+            // A reset also counts as closed.
         }
     }
 }

@@ -7,7 +7,7 @@ using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>What stands between clients and servers.</summary>
+/// <summary>Tests client and server interceptors.</summary>
 public sealed class InterceptorTests
 {
     [Fact]

@@ -6,7 +6,7 @@ using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Calls to a server without a connection.</summary>
+/// <summary>Tests in-process calls, which use no connection.</summary>
 public sealed class LocalCallTests : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);

@@ -7,17 +7,16 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Connections whose calls are altered in every way that comes to mind: at first what gRPC reads, which ends
-/// the call alone, and at last what HTTP/2 reads, which may end the connection. They may get any answer or none; the
-/// server stays, serves others, and keeps nothing of them: the memory of the process tells, so no other test may run
-/// meanwhile.</summary>
+/// <summary>Fuzzes connections with mutated gRPC messages, which should fail only their call, and then mutated HTTP/2
+/// frames, which may close the connection. Any response is acceptable, but the server must keep serving other clients
+/// and must not leak memory. The test measures process memory, so it must run alone.</summary>
 [Collection(nameof(AllocationTests))]
 public sealed class MutatedFrameTests
 {
     private const int Connections = 25;
     private const int CallsPerConnection = 40;
     private const long KeptMaxBytes = 64 * 1024 * 1024;
-    private const int WindowBytes = 1024 * 1024 * 1024; // more than all the answers: an altered call may ask for much
+    private const int WindowBytes = 1024 * 1024 * 1024; // a mutated call may request a huge response
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
@@ -43,7 +42,7 @@ public sealed class MutatedFrameTests
         await server.Server.StopAsync(Patience).WaitAsync(Patience);
         Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, KeptMaxBytes);
 
-        // Much of what was sent was still a call, and much a bad one: or else nothing was tried here.
+        // Check that the fuzzing was effective: many calls must have succeeded, and many must have failed.
         CallCounts[] counts = [.. server.Server.Methods.Select(method => method.Counts)];
         long[] ended = [.. Enum.GetValues<StatusCode>().Select(code => counts.Sum(each => each.Handled(code)))];
         string found = string.Join(',', ended);
@@ -56,7 +55,7 @@ public sealed class MutatedFrameTests
     private static void Send(int port, List<byte[]> calls, List<byte[]> last, Random random)
     {
         using Socket socket = RawHttp2.Connect(port);
-        int readsMax = random.Next(100); // some clients go before the server does
+        int readsMax = random.Next(100); // some clients disconnect early
         try
         {
             if (calls.Count > 0)
@@ -73,7 +72,7 @@ public sealed class MutatedFrameTests
             byte[] buffer = new byte[16 * 1024];
             for (int reads = 0; reads < readsMax && socket.Receive(buffer) > 0; reads++)
             {
-                // All that was sent has been dealt with when the server closes its side.
+                // The server closes its side only after it has processed all input.
             }
         }
         catch (SocketException fault) when (
@@ -81,11 +80,11 @@ public sealed class MutatedFrameTests
                 or SocketError.Shutdown
                 or SocketError.ConnectionAborted)
         {
-            // The server had enough.
+            // The server closed the connection.
         }
     }
 
-    /// <summary>Calls that are sound for HTTP/2, and of which one in three is for gRPC too.</summary>
+    /// <summary>Generates calls that are valid HTTP/2. One in three is also valid gRPC.</summary>
     private static List<byte[]> Calls(Random random)
     {
         var frames = new List<byte[]>();
@@ -137,10 +136,10 @@ public sealed class MutatedFrameTests
                 return bytes[..at];
             case 3:
                 return [.. bytes[..at], any, .. bytes[at..]];
-            case 4: // the type of an HTTP/2 frame, or the middle of the length of a message
+            case 4: // the HTTP/2 frame type, or a middle byte of the gRPC length
                 bytes[Math.Min(3, bytes.Length - 1)] = any;
                 return bytes;
-            default: // the length of an HTTP/2 frame, or the flag of a message and the largest digit of its length
+            default: // the HTTP/2 frame length, or the gRPC flag and top length byte
                 bytes[random.Next(Math.Min(2, bytes.Length))] = any;
                 return bytes;
         }

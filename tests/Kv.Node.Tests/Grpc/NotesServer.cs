@@ -6,8 +6,7 @@ using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>A server on a port of its own with the service of test.proto. What a note's text says is what happens to
-/// the call.</summary>
+/// <summary>Serves the test.proto service on a free port. The text of a note selects how the call behaves.</summary>
 public sealed class NotesServer : Notes.NotesBase, IAsyncDisposable
 {
     public const string RawPath = "/kv.test.Raw/Echo";
@@ -35,13 +34,13 @@ public sealed class NotesServer : Notes.NotesBase, IAsyncDisposable
     /// <summary>Completes when a call whose text is "wait" has arrived.</summary>
     public Task<ServerCallContext> Arrived => _arrived.Task;
 
-    /// <summary>Completes when such a call has been told that it is given up.</summary>
+    /// <summary>Completes when such a call observes its cancellation.</summary>
     public Task Cancelled => _cancelled.Task;
 
-    /// <summary>Completes when a talk that has begun waits for its client's next message.</summary>
+    /// <summary>Completes when a duplex call is waiting for the client's next message.</summary>
     public Task Waiting => _waiting.Task;
 
-    /// <summary>How many messages "flood" has got rid of.</summary>
+    /// <summary>The number of messages that "flood" has written.</summary>
     public long Flooded { get; private set; }
 
     public static async Task<NotesServer> StartAsync(GrpcServerOptions? options = null, IServerTls? tls = null)

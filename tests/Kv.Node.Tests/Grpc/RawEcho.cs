@@ -4,7 +4,8 @@ using Kv.Grpc;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>A raw method: gives back the bytes that came. The first byte may ask for something else.</summary>
+/// <summary>A raw method that echoes the request bytes. Special values of the first byte select other behaviors.
+/// </summary>
 internal static class RawEcho
 {
     public const byte Refuse = 0xf1;
@@ -13,7 +14,7 @@ internal static class RawEcho
     public const byte Declared = 0xf4;
     public const byte BreakPromise = 0xf5;
 
-    /// <summary>Far more than fits any buffer on the way.</summary>
+    /// <summary>Much larger than any buffer between server and client.</summary>
     public const int DeclaredBytes = 8 * 1024 * 1024;
 
     public static ValueTask<Status> AnswerAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)

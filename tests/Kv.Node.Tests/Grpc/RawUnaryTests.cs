@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Methods that work on bytes.</summary>
+/// <summary>Tests unary methods that handle raw bytes.</summary>
 public sealed class RawUnaryTests : IAsyncLifetime
 {
     private readonly HttpClient _http = new();
@@ -19,20 +19,20 @@ public sealed class RawUnaryTests : IAsyncLifetime
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    [InlineData(507)] // the first chunk of the answer, filled to its last byte
+    [InlineData(507)] // exactly fills the response's first chunk
     [InlineData(508)]
-    [InlineData(1019)] // the part of the answer that needs no pipe, likewise
+    [InlineData(1019)] // the largest response that needs no pipe
     [InlineData(1020)]
-    [InlineData(4091)] // a segment of the pipe, likewise
+    [InlineData(4091)] // exactly fills a pipe segment
     [InlineData(4092)]
     [InlineData(100_000)]
-    [InlineData(2_000_000)] // more than the window of a stream
+    [InlineData(2_000_000)] // exceeds the stream's flow-control window
     public async Task Bytes_come_back_as_they_went(int length)
     {
         byte[] payload = new byte[length];
         new Random(length).NextBytes(payload);
         if (length > 0)
-            payload[0] = 1; // not a wish
+            payload[0] = 1; // not one of RawEcho's command bytes
 
         (byte[] body, Status status) = await CallAsync(payload);
 

@@ -8,7 +8,7 @@ using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Connections: which protocol they speak, how many there may be, how they end.</summary>
+/// <summary>Tests protocol detection, connection limits and connection shutdown.</summary>
 public sealed class ServerTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -103,10 +103,10 @@ public sealed class ServerTests
         }
         catch (IOException)
         {
-            // Dropped before all of it was sent.
+            // The server closed the connection before the request was fully sent.
         }
 
-        // It began like HTTP/2's preface and turned out otherwise; who says PRI has chosen.
+        // A connection that starts with "PRI" is treated as HTTP/2, even if the rest is not the preface.
         Assert.DoesNotContain("HTTP/1.1 200", answer, StringComparison.Ordinal);
 
         using var other = new TcpClient { NoDelay = true };
@@ -140,14 +140,14 @@ public sealed class ServerTests
             "P"u8.ToArray(),
             "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray(),
             "GET / HTTP/1.1\r\nHost: "u8.ToArray(),
-            [0x16, 0x03, 0x01, 0x02, 0x00, 0x01], // a TLS client that took the wrong port
+            [0x16, 0x03, 0x01, 0x02, 0x00, 0x01], // a TLS client on the plaintext port
         ];
         for (int number = 0; number < 1000; number++)
         {
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
             await socket.ConnectAsync(IPAddress.Loopback, server.Port);
             await socket.SendAsync(openings[number % openings.Length]);
-            socket.LingerState = new LingerOption(enable: number % 2 == 0, seconds: 0); // half of them by RST
+            socket.LingerState = new LingerOption(enable: number % 2 == 0, seconds: 0); // half send RST
         }
 
         using GrpcChannel channel = server.Channel();
@@ -202,7 +202,7 @@ public sealed class ServerTests
         await stream.WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0"u8.ToArray());
         byte[] buffer = new byte[1000];
 
-        // What comes in the first second and a half are settings; then silence, and no GOAWAY (type 7).
+        // For 1.5 seconds the server should send only its initial settings, and no GOAWAY (type 7).
         using var enough = new CancellationTokenSource(TimeSpan.FromSeconds(1.5));
         var received = new List<byte>();
         try
@@ -250,7 +250,7 @@ public sealed class ServerTests
         }
         catch (IOException)
         {
-            // Reset, which is as good.
+            // A reset also counts as closed.
         }
     }
 

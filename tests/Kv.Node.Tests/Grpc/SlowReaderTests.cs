@@ -4,16 +4,15 @@ using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Clients that do not take what they asked for.</summary>
+/// <summary>Tests clients that do not read their responses.</summary>
 public sealed class SlowReaderTests
 {
     private const int MessageBytes = 10_000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Between a server and a client that does not read lie only the window that the client granted, the
-    /// buffers of two sockets, and a few of the server's; so the writes stop after a few megabytes, and stay
-    /// stopped.</summary>
+    /// <summary>If the client does not read, data can fill only its flow-control window, the socket buffers and a few
+    /// server buffers. Writes must therefore block after a few megabytes.</summary>
     [Fact]
     public async Task A_client_that_does_not_read_holds_back_its_server()
     {
@@ -27,12 +26,12 @@ public sealed class SlowReaderTests
 
         Assert.InRange(flooded * MessageBytes, 1, 8 * 1024 * 1024);
 
-        // It costs nobody else anything, not even on the same connection.
+        // Other calls are not affected, even on the same connection.
         Assert.Equal(1, (await client.EchoAsync(new Note { Number = 1 })).Number);
 
         for (int taken = 0; taken < flooded + 10; taken++)
             Assert.True(await call.ResponseStream.MoveNext());
-        Assert.True(server.Flooded > flooded); // reading sets it going again
+        Assert.True(server.Flooded > flooded); // reading unblocks the server
 
         call.Dispose();
         await server.Cancelled.WaitAsync(Patience);
@@ -53,11 +52,11 @@ public sealed class SlowReaderTests
         await server.Cancelled.WaitAsync(Patience);
     }
 
-    /// <summary>What a server says may wait for more to come does so, but not without end.</summary>
+    /// <summary>Messages written with a buffer hint are held back, but only up to a size limit.</summary>
     [Fact]
     public async Task Hinted_messages_leave_when_enough_of_them_have_gathered()
     {
-        const int Messages = 20_000; // of two or three bytes
+        const int Messages = 20_000; // two or three bytes each
         await using NotesServer server = await NotesServer.StartAsync();
         using GrpcChannel channel = server.Channel();
         using AsyncServerStreamingCall<Note> call =

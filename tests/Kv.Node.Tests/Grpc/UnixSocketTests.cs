@@ -4,7 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Listening on a socket in the file system.</summary>
+/// <summary>Tests listening on a Unix domain socket.</summary>
 public sealed class UnixSocketTests : IDisposable
 {
     private static readonly GrpcServerOptions Welcomes = new()
@@ -33,7 +33,8 @@ public sealed class UnixSocketTests : IDisposable
     [Fact]
     public async Task One_that_was_left_behind_is_replaced()
     {
-        // As a process leaves it that was killed: moved away from the name that its end removes.
+        // Simulate the stale socket file of a killed process. The file is renamed so that disposing the socket does not
+        // delete it.
         using (var left = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified))
         {
             left.Bind(new UnixDomainSocketEndPoint(_folder["b.sock"]));

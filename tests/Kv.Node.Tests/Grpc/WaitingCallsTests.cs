@@ -9,7 +9,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Calls that wait together for something, and are answered when it is there.</summary>
+/// <summary>Tests calls that are parked as a group and resumed together.</summary>
 public sealed class WaitingCallsTests
 {
     private const string Path = "/kv.test.Raw/Wait";
@@ -74,7 +74,8 @@ public sealed class WaitingCallsTests
         new StreamEnds(other).Await(1);
     }
 
-    /// <summary>Its method has to wait by itself.</summary>
+    /// <summary>A call that is already running asynchronously cannot be parked, so its handler must await instead.
+    /// </summary>
     [Fact]
     public async Task A_call_that_somebody_awaits_cannot_wait_there()
     {
@@ -95,7 +96,7 @@ public sealed class WaitingCallsTests
         return socket;
     }
 
-    // In one piece, so that the whole request is there when the call begins.
+    // Uses one send, so that the whole request is available when the call starts.
     private static void Call(Socket socket, int stream, byte request) =>
         socket.Send([.. RawHttp2.Call(stream, Path), .. RawHttp2.Message(stream, [request])]);
 

@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>gRPC by hand over HttpClient, to send what no client would.</summary>
+/// <summary>Builds gRPC requests manually with HttpClient, to send input that a real client never would.</summary>
 internal static class Wire
 {
     public static byte[] Frame(ReadOnlySpan<byte> payload, byte flag = 0) => RawHttp2.GrpcFrame(payload, flag);
@@ -31,7 +31,7 @@ internal static class Wire
         return request;
     }
 
-    /// <summary>Of a response that has been read to its end.</summary>
+    /// <summary>The gRPC status of a response that has been read to the end.</summary>
     public static Status Status(HttpResponseMessage response)
     {
         HttpResponseHeaders headers = response.TrailingHeaders.Contains("grpc-status")

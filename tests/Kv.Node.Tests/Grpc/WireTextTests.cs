@@ -3,7 +3,7 @@ using Kv.Grpc.Wire;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>The texts in headers.</summary>
+/// <summary>Tests the encoding of gRPC header values.</summary>
 public sealed class WireTextTests
 {
     [Theory]
@@ -35,7 +35,7 @@ public sealed class WireTextTests
         Assert.Equal(code, StatusText.ToCode(text));
 
     [Theory]
-    [InlineData("1n", 1L)] // a tick is a hundred nanoseconds, and no time is rounded to none
+    [InlineData("1n", 1L)] // rounded up to one tick (100 ns), never down to zero
     [InlineData("7u", 70L)]
     [InlineData("5m", 50_000L)]
     [InlineData("2S", 20_000_000L)]

@@ -5,7 +5,7 @@ using Kv.Server.Http;
 
 namespace Kv.Node.Tests.Http;
 
-/// <summary>Over a real socket, since what is sent beyond our answer is Kestrel's doing.</summary>
+/// <summary>Tests the bridge over a real socket, because Kestrel also shapes the response.</summary>
 public sealed class PlainHttpBridgeTests
 {
     [Theory]

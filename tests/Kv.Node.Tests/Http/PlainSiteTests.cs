@@ -20,8 +20,8 @@ public sealed class PlainSiteTests : IDisposable
     public PlainSiteTests() =>
         _site = new PlainSite(new HealthEndpoints(_node, _metrics.Health, NullLogger.Instance), _node, _metrics);
 
-    /// <summary>Numbers of the recorded requests; <c>http-3.7.1.jsonl</c> has them, and what etcd 3.7.1
-    /// answered.</summary>
+    /// <summary>The numbers of the requests in <c>http-3.7.1.jsonl</c>, which also holds etcd 3.7.1's responses.
+    /// </summary>
     public static TheoryData<int> Recorded => [.. Recordings().Keys];
 
     public void Dispose() => _metrics.Dispose();

@@ -4,8 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Leases;
 
-/// <summary>A backend in a directory of its own, whose commits are done at once, and which can be closed and opened
-/// again.</summary>
+/// <summary>A backend in a temporary directory. It commits synchronously and can be reopened.</summary>
 internal sealed class BackendOnDisk : IDisposable
 {
     private readonly TempDirectory _directory;
@@ -30,7 +29,7 @@ internal sealed class BackendOnDisk : IDisposable
     public static BackendOnDisk OfFixture(string name, string member = "m1") =>
         new(Fixture.Unpack(name), $"{member}.etcd/member/snap/db");
 
-    /// <summary>Commits all, and opens the file anew.</summary>
+    /// <summary>Commits everything and reopens the file.</summary>
     public void Reopen()
     {
         Backend.ForceCommit();

@@ -10,8 +10,8 @@ public sealed class LeaseModelTests
     private const int IdsMax = 30;
     private static readonly TimeSpan Retry = TimeSpan.FromSeconds(7);
 
-    /// <summary>Against a list that is looked through each time. A lease is handed out as soon as a pass after its end
-    /// has room for it, never before, and again only when its revoking is overdue.</summary>
+    /// <summary>Compares the lease clock with a naive list. An expired lease must be reported by the first pass with
+    /// spare capacity, never early. It is reported again only if its revocation is overdue.</summary>
     [Theory]
     [Seeds(20)]
     public void Leases_end_when_a_naive_list_says_so(int seed)
@@ -50,8 +50,8 @@ public sealed class LeaseModelTests
         }
     }
 
-    /// <summary>Threads keep leases alive while time passes and another takes what has ended: whoever was told that a
-    /// lease lives does not find it ended before its time.</summary>
+    /// <summary>Some threads renew leases while another collects expired ones. After a successful renewal, a lease must
+    /// not expire before its TTL.</summary>
     [Fact]
     public async Task A_lease_is_kept_alive_or_ends_but_not_both()
     {
@@ -113,7 +113,7 @@ public sealed class LeaseModelTests
         Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - before);
     }
 
-    /// <summary>Leases that were revoked long before their time leave nothing behind.</summary>
+    /// <summary>Leases that are revoked long before they expire must not leak memory.</summary>
     [Fact]
     public void Revoked_leases_do_not_gather()
     {

@@ -4,7 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Leases;
 
-/// <summary>The rules of when leases end, played on one member that leads or does not.</summary>
+/// <summary>Transcript tests of lease expiry on a single member, as leader and as follower.</summary>
 public sealed class LeaseTranscripts : IDisposable
 {
     private readonly BackendOnDisk _disk = new();

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Node.Tests.Logging;
 
-/// <summary>Keeps what it is told, fields and all, as lines.</summary>
+/// <summary>A logger that records each message and its fields as a line of text.</summary>
 internal sealed class HeardLog : ILogger
 {
     private readonly Lock _gate = new();

@@ -89,7 +89,7 @@ public sealed class NodeLogTests
         Assert.StartsWith("open sink \"/nowhere/at/all.log\": ", fault);
     }
 
-    /// <summary>The output is stuck from its first line on, until the test lets it go.</summary>
+    /// <summary>The output blocks on its first write until the test releases it.</summary>
     [Fact]
     public void A_stuck_output_costs_lines_but_never_waits_and_warnings_last_longest()
     {
@@ -126,7 +126,7 @@ public sealed class NodeLogTests
     private static LogSettings Settings(LogLevel level, params string[] outputs) =>
         new() { Level = level, IsJson = true, Outputs = outputs };
 
-    /// <summary>Can be read after it was closed.</summary>
+    /// <summary>A stream whose content can be read after it is closed.</summary>
     private class KeptStream : MemoryStream
     {
         public string Text => Encoding.UTF8.GetString(ToArray());

@@ -9,7 +9,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Membership;
 
-/// <summary>What is asked of the leader is asked until somebody answers.</summary>
+/// <summary>Tests that requests to the leader are retried until they get a response.</summary>
 public sealed class LeaderCallsTests : IDisposable
 {
     private static readonly ClusterMember Leader = MemberSetup.Member(AppliedWorld.MemberId);
@@ -41,7 +41,7 @@ public sealed class LeaderCallsTests : IDisposable
         Assert.Equal(new Uri(Leader.PeerUrls[0]).ToString(), answer);
     }
 
-    /// <summary>Its process may be paused: then its machine takes the question, and nobody answers.</summary>
+    /// <summary>The old leader may be paused, so its host accepts the request but no response ever comes.</summary>
     [Fact]
     public async Task Who_does_not_lead_any_more_is_not_waited_for()
     {

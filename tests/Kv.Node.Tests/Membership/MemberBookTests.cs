@@ -55,8 +55,8 @@ public sealed class MemberBookTests : IDisposable
         Assert.Null(book.Downgrade);
     }
 
-    /// <summary>The newest snapshot file of the fixture was written with the same members. How the nodes are numbered
-    /// is of no account.</summary>
+    /// <summary>Compares with the fixture's newest snapshot file, which has the same members. The indexes of the v2
+    /// tree nodes are ignored.</summary>
     [Fact]
     public void Snapshot_files_get_the_tree_that_etcd_writes()
     {
@@ -100,7 +100,7 @@ public sealed class MemberBookTests : IDisposable
 
     [Theory]
     [InlineData("3.7.0", "3.6.0", "3.6.0")]
-    [InlineData("3.7.0", "3.5.0", null)] // which does not write it down
+    [InlineData("3.7.0", "3.5.0", null)] // 3.5 records no storage version
     [InlineData("3.6.0", "3.5.0", null)]
     [InlineData("3.6.0", "3.6.0", "3.6.0")]
     [InlineData("3.6.0", "3.7.0", "3.6.0")]

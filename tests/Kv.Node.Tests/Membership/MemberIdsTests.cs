@@ -40,7 +40,7 @@ public sealed class MemberIdsTests
         }
     }
 
-    /// <summary>The lone member whose answers are recorded in tests/fixtures/wire.</summary>
+    /// <summary>Uses the single member whose responses are recorded in tests/fixtures/wire.</summary>
     [Fact]
     public void The_recorded_member_has_its_ids()
     {

@@ -6,7 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Membership;
 
-/// <summary>What may become of the members.</summary>
+/// <summary>Transcript tests of membership changes.</summary>
 public sealed class MemberTranscripts : IDisposable
 {
     private readonly BackendOnDisk _disk = new();

@@ -3,8 +3,8 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Membership;
 
-/// <summary>What etcd 3.5.30 answered to changes of the members of real clusters, some of which were not connected or
-/// had never been started.</summary>
+/// <summary>Compares the quorum rules with the responses of real etcd 3.5.30 clusters that had disconnected or
+/// unstarted members.</summary>
 public sealed class QuorumRulesTests
 {
     private const string Ok = "";
@@ -12,13 +12,13 @@ public sealed class QuorumRulesTests
     private const string Unhealthy = "unhealthy";
 
     [Theory]
-    [InlineData(1, 1, 0, Ok)] // just started: there is nobody to be connected with
+    [InlineData(1, 1, 0, Ok)] // just started, with no peers
     [InlineData(2, 2, 2, Ok)]
     [InlineData(3, 2, 2, NotStarted)]
     [InlineData(3, 3, 1, Unhealthy)] // just started: connected for less than 5 s
     [InlineData(3, 3, 2, Unhealthy)]
     [InlineData(3, 3, 3, Ok)]
-    [InlineData(4, 3, 3, Ok)] // the one that was added before is not there yet
+    [InlineData(4, 3, 3, Ok)] // the previously added member has not started
     [InlineData(5, 3, 3, NotStarted)]
     [InlineData(5, 5, 3, Unhealthy)]
     [InlineData(5, 5, 4, Ok)]
@@ -45,7 +45,7 @@ public sealed class QuorumRulesTests
     [InlineData(5, 3, 3, true, NotStarted)]
     [InlineData(5, 3, 3, false, Ok)]
     [InlineData(3, 3, 2, true, Unhealthy)]
-    [InlineData(3, 3, 2, false, Ok)] // the one that is down
+    [InlineData(3, 3, 2, false, Ok)] // removes the member that is down
     [InlineData(5, 5, 3, true, Unhealthy)]
     [InlineData(6, 5, 4, true, Ok)]
     [InlineData(8, 5, 5, true, Ok)]
@@ -54,7 +54,7 @@ public sealed class QuorumRulesTests
     {
         ClusterMember[] members = Some(voters, started);
 
-        // The first one has started, the last one may not have.
+        // The first member has always started; the last one may not have.
         ulong removed = isConnected ? 1UL : (ulong)voters;
         string found = !QuorumRules.AllowRemoving(members, removed) ? NotStarted
             : isConnected && !QuorumRules.AllowLosing(voters, connected) ? Unhealthy

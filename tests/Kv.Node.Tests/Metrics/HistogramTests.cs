@@ -5,8 +5,8 @@ namespace Kv.Node.Tests.Metrics;
 
 public sealed class HistogramTests
 {
-    /// <summary>Against a model that looks for the bucket. Values are drawn at and just beside the bounds as often as
-    /// between them.</summary>
+    /// <summary>Compares with a simple bucket search. Values on or next to a bound are drawn as often as values between
+    /// bounds.</summary>
     [Theory]
     [Seeds(20)]
     public void Finds_the_bucket_that_a_search_would_find(int seed)

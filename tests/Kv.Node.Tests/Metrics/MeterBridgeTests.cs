@@ -4,7 +4,7 @@ using OpenTelemetry.Metrics;
 
 namespace Kv.Node.Tests.Metrics;
 
-/// <summary>What the OpenTelemetry SDK sees of a registry through its meter.</summary>
+/// <summary>Tests the metrics that the OpenTelemetry SDK collects through the meter.</summary>
 public sealed class MeterBridgeTests
 {
     private static readonly double[] Observed = [0.0004, 0.001, 0.0015, 3, 5000];
@@ -23,10 +23,10 @@ public sealed class MeterBridgeTests
         Assert.Equal(3, found["etcd_mvcc_put_total"].Value);
         Assert.All(
             metrics.Registry.Families.Where(family => !family.Name.StartsWith("grpc_", StringComparison.Ordinal)),
-            family => Assert.Contains(family.Name, found)); // of gRPC there are no methods, and so no series
+            family => Assert.Contains(family.Name, found)); // no gRPC methods, so no grpc_ series
     }
 
-    /// <summary>Bounds, buckets, sum and count, though the SDK counts for itself.</summary>
+    /// <summary>Bounds, buckets, sum and count must match, although the SDK aggregates independently.</summary>
     [Fact]
     public void A_histogram_is_exported_as_it_is_scraped()
     {
@@ -84,7 +84,7 @@ public sealed class MeterBridgeTests
             family.Visit(all);
     }
 
-    /// <param name="Value">Of a histogram, the sum.</param>
+    /// <param name="Value">For a histogram, the sum.</param>
     private sealed record Collected(double Value, long Count, IReadOnlyList<double> Bounds, IReadOnlyList<long> UpTo);
 
     private sealed class HistogramVisitor(Action<MetricFamily, MetricLabels, Histogram> see) : IMetricVisitor
@@ -93,7 +93,7 @@ public sealed class MeterBridgeTests
 
         public void Visit(MetricFamily family, MetricLabels labels, double value)
         {
-            // Is no histogram.
+            // Only histograms are of interest.
         }
 
         public void Visit(MetricFamily family, MetricLabels labels, Histogram histogram)
@@ -103,7 +103,8 @@ public sealed class MeterBridgeTests
         }
     }
 
-    /// <summary>Keeps each series, and under the bare name one of its series.</summary>
+    /// <summary>Records every exported series. One series of each metric is also stored under the name without labels.
+    /// </summary>
     private sealed class Kept : BaseExporter<Metric>
     {
         public Dictionary<string, Collected> Found { get; } = [];

@@ -10,11 +10,11 @@ using Kv.Server.Observers;
 
 namespace Kv.Node.Tests.Metrics;
 
-/// <summary>The names, types, labels and buckets of etcd 3.7 stand in <c>etcd-metrics.txt</c>, one family a line, as
-/// its sources declare them.</summary>
+/// <summary>Compares the node's metrics with <c>etcd-metrics.txt</c>. It lists the name, type, labels and buckets of
+/// each family declared in etcd 3.7's source.</summary>
 public sealed class NodeMetricsTests
 {
-    /// <summary>What is not there of etcd has nothing to say of itself.</summary>
+    /// <summary>Metrics of etcd components that kv-node does not have: the gRPC proxy and the v2 store.</summary>
     private static readonly string[] Elsewhere =
     [
         "etcd_grpc_proxy_", "etcd_debugging_store_",
@@ -100,7 +100,7 @@ public sealed class NodeMetricsTests
         Assert.DoesNotContain("cluster_version=\"3.6\"", text);
     }
 
-    /// <summary>A client chooses what it calls itself; it must not choose how much memory we use.</summary>
+    /// <summary>Clients can report any version string, which must not let them consume unbounded memory.</summary>
     [Fact]
     public void Clients_cannot_make_series_without_end()
     {
@@ -132,7 +132,7 @@ public sealed class NodeMetricsTests
         }
     }
 
-    /// <summary>Also of what is only there once it has something to tell; but none of methods of gRPC.</summary>
+    /// <summary>Creates every series, including lazily created ones, except those for gRPC methods.</summary>
     internal static void MakeEverySeries(NodeMetrics metrics)
     {
         metrics.Server.SetId("8e9e05c52164694d");

@@ -24,7 +24,7 @@ public sealed class ApplyObserverTests
         foreach ((string operation, string success, int count) in new[]
         {
             ("Put", "true", 2), ("Put", "false", 1), ("Txn", "true", 1), ("DeleteRange", "true", 1),
-            ("AuthRoleAdd", "true", 1), ("Compaction", "true", 1), // as in etcd, somebody having compacted further
+            ("AuthRoleAdd", "true", 1), ("Compaction", "true", 1), // as in etcd, "compacted" counts as success
         })
         {
             Assert.Contains(
@@ -50,7 +50,7 @@ public sealed class ApplyObserverTests
 
         string page = store.Page;
         Assert.Contains("\netcd_debugging_lease_granted_total 2\n", page);
-        Assert.Contains("\netcd_debugging_lease_ttl_total_sum 62\n", page); // the shortest is 2
+        Assert.Contains("\netcd_debugging_lease_ttl_total_sum 62\n", page); // the minimum TTL is 2
         Assert.Contains("\netcd_debugging_lease_revoked_total 1\n", page);
     }
 

@@ -11,7 +11,7 @@ using Kv.Server.Observers;
 
 namespace Kv.Node.Tests.Observers;
 
-/// <summary>What is done around every call, seen by clients of a server.</summary>
+/// <summary>Tests the per-call metrics, checks and logging through a real server.</summary>
 public sealed class CallObserverTests : IDisposable
 {
     private const string Version = "client-api-version";
@@ -57,7 +57,7 @@ public sealed class CallObserverTests : IDisposable
             RequestHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
         });
         Assert.Equal(StatusCode.InvalidArgument, await SendAsync("3.\u00ff"));
-        Assert.Equal(StatusCode.OK, await SendAsync("3.\u00c3\u00a9")); // UTF-8, of an e with an accent
+        Assert.Equal(StatusCode.OK, await SendAsync("3.\u00c3\u00a9")); // UTF-8 for é
 
         async Task<StatusCode> SendAsync(string version)
         {

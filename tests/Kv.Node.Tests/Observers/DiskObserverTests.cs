@@ -10,7 +10,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Observers;
 
-/// <summary>What the disk is made to do is counted and timed, each thing once.</summary>
+/// <summary>Each disk operation must be counted and timed exactly once.</summary>
 public sealed class DiskObserverTests : IDisposable
 {
     private readonly NodeMetrics _metrics = new(() => []);
@@ -28,7 +28,7 @@ public sealed class DiskObserverTests : IDisposable
             CommitLane = lane,
             Pages = new PageFileOptions { GrowBytes = 1 << 16, ReservedBytes = 1 << 26, Observer = Commits() },
         });
-        Assert.Equal(1, metrics.Commit.Read().Count); // the buckets
+        Assert.Equal(1, metrics.Commit.Read().Count); // creating the buckets
         backend.Put(StoreBucket.Cluster, "k"u8, "v"u8);
         backend.SetConsistentIndex(1, 1);
         backend.ForceCommit();

@@ -11,7 +11,7 @@ using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Observers;
 
-/// <summary>A store to which entries are applied under the eyes of an observer.</summary>
+/// <summary>A store that applies entries with an observer attached.</summary>
 internal sealed class ObservedStore : IDisposable
 {
     public const ulong MemberId = 0xA1;
@@ -36,7 +36,7 @@ internal sealed class ObservedStore : IDisposable
 
     public HeardLog Log { get; } = new();
 
-    /// <summary>What stands on the page of metrics.</summary>
+    /// <summary>The text of the metrics page.</summary>
     public string Page => Encoding.UTF8.GetString(PrometheusText.Write(Metrics.Registry).Span);
 
     public KvError Apply(InternalRaftRequest request)

@@ -2,7 +2,7 @@ using Kv.Storage.Pages;
 
 namespace Kv.Node.Tests.Pages;
 
-/// <summary>What a bucket should hold.</summary>
+/// <summary>A reference model of a bucket's contents.</summary>
 internal sealed class BucketModel
 {
     public SortedDictionary<byte[], byte[]> Values { get; } = new(ByteOrder.Instance);

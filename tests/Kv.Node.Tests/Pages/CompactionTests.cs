@@ -8,8 +8,8 @@ public sealed class CompactionTests
 {
     private static readonly PageFileOptions Options = new() { GrowBytes = 1 << 16 };
 
-    /// <summary>Values of all sizes, of which most go: what is left fits in not much more than it takes, however the
-    /// gaps lie.</summary>
+    /// <summary>Writes values of all sizes and deletes most of them. However fragmented the file is, it must shrink to
+    /// little more than the remaining data.</summary>
     [Theory]
     [InlineData(1, 200)]
     [InlineData(2, 2_000)]
@@ -33,7 +33,7 @@ public sealed class CompactionTests
         using var raw = disk.Open(TestFiles.Path, Kv.Storage.FileAccessMode.Read);
         Assert.Equal(file.FileBytes, raw.Length);
 
-        // Nothing is left to do.
+        // A second compaction finds almost nothing to do.
         Assert.InRange(CompactCounting(file), 0, 10);
     }
 
@@ -72,7 +72,7 @@ public sealed class CompactionTests
         file.Dispose();
     }
 
-    /// <summary>Between any two steps come writes, and readers that begin and end.</summary>
+    /// <summary>Between compaction steps, the test writes data and opens and closes readers.</summary>
     [Theory]
     [Seeds(6)]
     public void Readers_and_writers_go_on_in_between(int seed)
@@ -135,7 +135,8 @@ public sealed class CompactionTests
         AssertHolds(file, model);
     }
 
-    /// <summary>A snapshot has as many pages as there were when it began, free ones at the end too.</summary>
+    /// <summary>A snapshot includes all pages that existed when it began, even free pages at the end of the file.
+    /// </summary>
     [Fact]
     public void A_snapshot_under_way_keeps_the_file_long()
     {

@@ -5,8 +5,8 @@ namespace Kv.Node.Tests.Pages;
 
 public sealed class CompactionWalkTests
 {
-    /// <summary>With the whole file as its zone and no place to go but behind it, a walk in small steps leaves no page
-    /// where it was, however buckets are nested.</summary>
+    /// <summary>The zone to clear is the whole file, so pages can only move past its end. A walk in small steps must
+    /// move every page, however the buckets are nested.</summary>
     [Theory]
     [Seeds(40)]
     public void One_round_moves_every_page_of_its_zone(int seed)
@@ -27,7 +27,7 @@ public sealed class CompactionWalkTests
         var nesting = new HashSet<byte[]>(KeyComparer.Instance);
         for (List<byte[]>? resume = []; resume is not null;)
         {
-            // The first round is what tells the others where buckets are.
+            // The first round finds the nested buckets for the later rounds.
             using var transaction = file.BeginCompaction();
             var walk = new CompactionWalk(transaction, CompactionZone.Thin, pagesMax: 8, nesting);
             resume = walk.Run(resume);

@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;
 
-/// <summary>What a file may hold that we did not write. Verify lists it; all else either refuses it with the page and
-/// the finding, or never looks at it. Nothing reads outside the file.</summary>
+/// <summary>Tests damaged page files. Verify must list the damage. Other operations must either never touch it, or fail
+/// with the page number and the problem. No operation may read outside the file.</summary>
 public sealed class DamageTests
 {
     private const int PageSize = 1024;
@@ -90,7 +90,7 @@ public sealed class DamageTests
         Assert.Throws<CorruptDataException>(() => bucket.OpenCursor().Seek([0]));
     }
 
-    /// <summary>Bytes are changed at random, in headers above all, and then everything is tried.</summary>
+    /// <summary>Corrupts random bytes, mostly in headers, and then runs every operation.</summary>
     [Theory]
     [Seeds(60)]
     public void Damage_is_found_or_not_met(int seed)
@@ -158,7 +158,7 @@ public sealed class DamageTests
         }
     }
 
-    // Three levels of pages, and free ones between them.
+    // Builds a three-level tree with free pages in between.
     private static long Fill(SimulatedDisk disk, bool storeFreeList = false)
     {
         using var file = PageFile.Open(disk, TestFiles.Path, Options with { StoreFreeList = storeFreeList });
@@ -176,7 +176,7 @@ public sealed class DamageTests
         return file.FileBytes / PageSize;
     }
 
-    /// <summary>The pages in use of one kind, those of the large bucket first.</summary>
+    /// <summary>Returns the leaf pages or the branch pages in use, starting with those of the large bucket.</summary>
     private static List<PageId> Pages(SimulatedDisk disk, bool isLeaf)
     {
         using var file = PageFile.Open(disk, TestFiles.Path, Options with { ReadOnly = true });

@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;
 
-/// <summary>Files that real etcd wrote: sound ones are read to the last byte, and can be written on; damaged ones are
-/// refused with the page and what is wrong with it, or open as etcd opens them.</summary>
+/// <summary>Tests page files written by real etcd. Valid files must be fully readable and writable. Damaged files must
+/// be rejected with the page number and the problem, or open as they do in etcd.</summary>
 public sealed class EtcdFileTests
 {
     private const string Db = "m1.etcd/member/snap/db";
@@ -89,8 +89,8 @@ public sealed class EtcdFileTests
         Assert.Contains(finding, thrown.Finding, StringComparison.Ordinal);
     }
 
-    /// <summary>Not opened for writing, a file whose tree is damaged can be looked at: each access is
-    /// checked.</summary>
+    /// <summary>A file with a damaged tree can still be inspected in read-only mode, because every access is checked.
+    /// </summary>
     [Theory]
     [InlineData("3.7.1-damaged-db-flip-element-pos", 4UL)]
     [InlineData("3.5.30-damaged-db-flip-page-flags", 34UL)]
@@ -127,7 +127,7 @@ public sealed class EtcdFileTests
         Assert.Empty(reopened.Verify().Faults);
     }
 
-    /// <summary>Pages have no checksum, so a wrong bit in a value is read as it is.</summary>
+    /// <summary>Pages have no checksums, so a flipped bit in a value goes undetected.</summary>
     [Theory]
     [InlineData("3.7.1-damaged-db-flip-value")]
     [InlineData("3.5.30-damaged-db-flip-value-byte")]

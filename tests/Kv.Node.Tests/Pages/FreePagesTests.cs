@@ -3,7 +3,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;
 
-/// <summary>The bits with their hints against a plain set that is searched from its beginning.</summary>
+/// <summary>Compares the free-page bitmap and its search hints with a linear search of a plain set.</summary>
 public sealed class FreePagesTests
 {
     private const int PageCount = 3000;

@@ -3,9 +3,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;
 
-/// <summary>The power goes at each operation of a run in turn, and of what was not synced any part is lost. After that
-/// the file must hold what the last commit left or, if the power went during a commit, that one's, and be
-/// sound.</summary>
+/// <summary>Simulates a power failure at each disk operation in turn, losing an arbitrary part of the unsynced data.
+/// The file must then be valid and hold either the last completed commit or the interrupted one.</summary>
 public sealed class PageFileCrashTests
 {
     private const int TransactionCount = 5;
@@ -18,8 +17,8 @@ public sealed class PageFileCrashTests
     [Seeds(3)]
     public void A_crash_while_compacting_loses_nothing(int seed) => CrashAtEach(seed, compactAlways: true);
 
-    /// <summary>Either meta page leads to a whole tree at any time, also when the power went while the next commit was
-    /// under way: its pages are not those that the older meta page still needs.</summary>
+    /// <summary>Both meta pages must always point to a complete tree, even after a power failure during a commit. So a
+    /// commit must not reuse pages that the older meta page still references.</summary>
     [Theory]
     [Seeds(30)]
     public void The_newest_meta_page_may_be_lost_too(int seed)
@@ -37,7 +36,7 @@ public sealed class PageFileCrashTests
                 file.CompactSome(random.Next(1, 100));
         }
 
-        // The last one reaches the disk in part, its meta page not at all.
+        // The last commit is partly written, and its meta page is not written at all.
         disk.CrashAtOperation = disk.OperationCount + random.Next(1, 3);
         try
         {
@@ -45,7 +44,7 @@ public sealed class PageFileCrashTests
         }
         catch (SimulatedCrashException)
         {
-            // As asked.
+            // The expected crash.
         }
 
         disk.Crash();
@@ -60,8 +59,9 @@ public sealed class PageFileCrashTests
         Assert.True(Matches(models[^2], read.Root) || Matches(models[^1], read.Root));
     }
 
-    /// <summary>A process that ends during a commit may leave a meta page that the next one reads and the disk does not
-    /// have. Pages of the tree before it are free to that one, and the power may go once it has used them.</summary>
+    /// <summary>A process that dies during a commit can leave a meta page that is in the page cache but not on disk.
+    /// The next process must sync it before reusing the previous tree's pages, or a power failure would corrupt the
+    /// file.</summary>
     [Theory]
     [Seeds(150)]
     public void What_only_the_memory_of_the_machine_holds_is_made_durable_first(int seed)
@@ -113,7 +113,7 @@ public sealed class PageFileCrashTests
                 using var read = file.BeginRead();
                 Assert.True(Matches(run.Before, read.Root) || Matches(run.After, read.Root), $"crash at {crashAt}");
 
-                // And it can go on.
+                // The file must still be usable.
                 run.CheckFurther(file, Matches(run.After, read.Root) ? run.After : run.Before);
             }
 
@@ -131,7 +131,7 @@ public sealed class PageFileCrashTests
         return changed;
     }
 
-    // The model changes in any case, the file if nothing fails.
+    // Always changes the model. The file changes only if the commit does not fail.
     private static void TryChange(PageFile file, Workload workload, BucketModel model)
     {
         try
@@ -142,7 +142,7 @@ public sealed class PageFileCrashTests
         }
         catch (Exception end) when (end is IOException or SimulatedCrashException)
         {
-            // As asked.
+            // The injected failure.
         }
     }
 
@@ -175,7 +175,7 @@ public sealed class PageFileCrashTests
         return (int)(read.Id % 2);
     }
 
-    /// <summary>A run of transactions, with what is known to be on disk at each moment.</summary>
+    /// <summary>Runs a series of transactions and tracks which states may be on disk.</summary>
     private sealed class Run(SimulatedDisk disk, PageFileOptions options, Random random)
     {
         private readonly Workload _workload = new(random);

@@ -3,8 +3,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;
 
-/// <summary>A page file against buckets that are sorted dictionaries: whatever is put, deleted, rolled back, compacted,
-/// read by old readers or found after opening again must be the same in both.</summary>
+/// <summary>Compares a page file with sorted dictionaries through puts, deletes, rollbacks, compactions, old readers
+/// and reopening.</summary>
 public sealed class PageFileModelTests
 {
     [Theory]

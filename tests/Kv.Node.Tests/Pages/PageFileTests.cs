@@ -88,7 +88,8 @@ public sealed class PageFileTests
         Assert.False(bucket.TryGet(Key(2), out _));
     }
 
-    /// <summary>In a file made by other means the newest meta page may lie where the next would go.</summary>
+    /// <summary>In a file written by another tool, the newest meta page may be in the slot that the next commit would
+    /// normally use.</summary>
     [Fact]
     public void The_newest_meta_page_is_not_overwritten()
     {
@@ -116,7 +117,7 @@ public sealed class PageFileTests
         Assert.True(bucket.TryGet(Key(3), out _));
     }
 
-    /// <summary>The memory that pages are made in is used again; what it held before is nobody's business.</summary>
+    /// <summary>Page buffers are reused, and their old contents must not leak into the file.</summary>
     [Fact]
     public void Unused_bytes_of_a_page_are_zeros()
     {
@@ -149,7 +150,7 @@ public sealed class PageFileTests
     {
         using var disk = new SimulatedDisk(new Random(1));
         using var file = PageFile.Open(disk, TestFiles.Path, new PageFileOptions());
-        file.BeginWrite().Commit(); // which does away with the list of free pages that a new file has
+        file.BeginWrite().Commit(); // drops the free list stored in a new file
         long empty = file.Verify().PageCount - file.Verify().FreePageCount;
         using (var write = file.BeginWrite())
         {
@@ -174,8 +175,8 @@ public sealed class PageFileTests
         Assert.Equal(2, report.KeyCount);
     }
 
-    /// <summary>A page that came and went since an old reader began is used again, though that reader is still
-    /// there.</summary>
+    /// <summary>A page that was allocated and freed after a reader began can be reused while that reader is still open.
+    /// </summary>
     [Fact]
     public void An_old_reader_keeps_only_what_it_sees()
     {
@@ -213,7 +214,7 @@ public sealed class PageFileTests
         Assert.True(read.TryOpenBucket("key"u8, out var opened));
         byte[] key = Key(12_345);
         long found = 0;
-        long least = long.MaxValue; // what is compiled or collected meanwhile may count as this thread's
+        long least = long.MaxValue; // take the minimum, because JIT and GC add noise
         for (int round = 0; round < 3; round++)
         {
             long before = GC.GetAllocatedBytesForCurrentThread();
@@ -227,8 +228,8 @@ public sealed class PageFileTests
         Assert.Equal(3 * 50 * (20_000 - 12_345), found);
     }
 
-    /// <summary>Real threads: readers come and go while the owner writes, deletes and compacts, and each sees one
-    /// commit: as many keys as it says there are.</summary>
+    /// <summary>Reader threads run while the writer puts, deletes and compacts. Each reader must see one consistent
+    /// commit, in which the number of keys matches the stored count.</summary>
     [Fact]
     public async Task Many_threads_read_while_one_writes()
     {

@@ -6,8 +6,8 @@ namespace Kv.Node.Tests.Pages;
 
 public sealed class SnapshotTests
 {
-    /// <summary>Taken piece by piece while the file is written to and compacted, it is a page file of its own with what
-    /// there was when it began.</summary>
+    /// <summary>The snapshot is read in chunks during writes and compactions. The result must be a valid page file with
+    /// the contents at the snapshot's start.</summary>
     [Theory]
     [Seeds(25)]
     public void A_snapshot_holds_what_there_was_at_its_start(int seed)
@@ -52,7 +52,7 @@ public sealed class SnapshotTests
             expected.AssertEqual(inCopy.Root);
         }
 
-        // And it can be written on, and opened again.
+        // The copy must also be writable and reopen correctly.
         Change(opened, workload, expected);
         Change(opened, workload, expected);
         opened.Dispose();

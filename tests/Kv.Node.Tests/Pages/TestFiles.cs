@@ -6,7 +6,7 @@ internal static class TestFiles
 {
     public const string Path = "/db";
 
-    /// <summary>Small ones, so that files are remapped, grow often and have many pages.</summary>
+    /// <summary>Uses small sizes, so that files have many pages and are often grown and remapped.</summary>
     public static PageFileOptions RandomOptions(Random random) => new()
     {
         PageSize = random.Next(3) == 0 ? 1024 : 4096,

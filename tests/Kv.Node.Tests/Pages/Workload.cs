@@ -4,8 +4,8 @@ using Kv.Storage.Pages;
 
 namespace Kv.Node.Tests.Pages;
 
-/// <summary>Random changes, made to a bucket and to its model alike: appends at the end as a store of revisions makes
-/// them, puts anywhere, large values, deletes of single keys and of ranges, and buckets in buckets.</summary>
+/// <summary>Makes the same random changes to a bucket and its model: sequential appends like the MVCC store's, random
+/// puts, large values, single and range deletes, and nested buckets.</summary>
 internal sealed class Workload(Random random)
 {
     private const int NestingMax = 3;

@@ -5,7 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>Peers that are broken, silent or hostile.</summary>
+/// <summary>Tests the transport with broken, unresponsive or hostile peers.</summary>
 public sealed class FaultyPeerTests
 {
     private static readonly NodeId Self = new(1);
@@ -13,16 +13,16 @@ public sealed class FaultyPeerTests
 
     public static TheoryData<string> Garbage =>
     [
-        "00", // the beginning of a length
-        "7FFFFFFFFFFFFFFF", // a length beyond limits
-        "0000000000000003FFFFFF", // a message that is none
-        "02000000000000000A0803", // a full append, cut off
-        "01FFFFFFFFFFFFFFFF", // countless entries
-        "0000000010000000", // a length that never comes
+        "00", // a truncated length
+        "7FFFFFFFFFFFFFFF", // a length above the limit
+        "0000000000000003FFFFFF", // a malformed message
+        "02000000000000000A0803", // a truncated full append
+        "01FFFFFFFFFFFFFFFF", // a huge entry count
+        "0000000010000000", // a length with no data after it
         "FF",
     ];
 
-    /// <summary>The stream is given up, and asked for again: two streams for each attempt.</summary>
+    /// <summary>The node must close the stream and redial. Each attempt opens two streams.</summary>
     [Theory]
     [MemberData(nameof(Garbage))]
     public async Task Garbage_on_a_stream_ends_it_and_the_next_is_asked_for(string hex)
@@ -53,7 +53,7 @@ public sealed class FaultyPeerTests
 
         node.Transport.AddPeer(Other, [peer.Url]);
 
-        // And again, as it is dialled again: a stream that is played again is for Raft to see through.
+        // The messages arrive again after the redial. Detecting duplicates is Raft's job.
         foreach (ulong commit in new ulong[] { 1, 2, 1, 2 })
             Assert.Equal(commit, (await node.NextAsync()).Commit);
     }
@@ -71,8 +71,8 @@ public sealed class FaultyPeerTests
         time.Advance(TimeSpan.FromSeconds(8));
         Assert.Equal((0, 2), (node.Losses, peer.Streams));
 
-        // Each stream is given up when it has been silent for long enough itself; if one is back before the other goes,
-        // the peer was never lost.
+        // Each stream times out separately. If one reconnects before the other times out, the peer never becomes
+        // inactive, so count the streams instead.
         await PeerNode.UntilAsync(
             () =>
             {
@@ -120,7 +120,7 @@ public sealed class FaultyPeerTests
             },
             "connected");
 
-        // Bytes come only from heartbeats here: for three times as long as would end a silent link.
+        // Only heartbeats are sent here. Run for three times the read timeout.
         (long One, long Two) before = (one.ReceivedBytes, two.ReceivedBytes);
         long beatBytes = WireBytes.EncodeStream(StreamKind.Messages, MessageStyle.Etcd36, [null]).Length + 1;
         for (int beat = 1; beat <= 9; beat++)
@@ -145,14 +145,14 @@ public sealed class FaultyPeerTests
         await PeerNode.UntilAsync(() => node.Transport.FindSender(Other, StreamKind.Messages)!.IsAttached, "attached");
         using PeerDialer second = await PeerDialer.OpenStreamAsync(node, StreamKind.Messages, Other);
 
-        await first.ReadToEndAsync(); // returns when it is closed
+        await first.ReadToEndAsync(); // returns when the node closes it
         node.Transport.Send(new Message { Type = MessageType.Heartbeat, To = Other, From = Self, Commit = 9 });
 
         byte[] chunk = await second.ReadChunkAsync();
         Assert.Equal(9UL, RaftMessageDecoder.TryDecode(chunk[sizeof(ulong)..])!.Commit);
     }
 
-    /// <summary>Appends have a stream of their own; a peer that has only the other gets them there.</summary>
+    /// <summary>If the peer has not opened the append stream, appends are sent on the message stream.</summary>
     [Fact]
     public async Task Appends_take_the_stream_of_messages_where_they_have_none()
     {
@@ -181,7 +181,7 @@ public sealed class FaultyPeerTests
         using PeerDialer deaf = await PeerDialer.OpenStreamAsync(node, StreamKind.Appends, Other);
         await PeerNode.UntilAsync(() => node.Transport.FindSender(Other, StreamKind.Appends)!.IsAttached, "attached");
 
-        // 400 MB to the one that does not read, and in between a word to the one that does.
+        // Send 400 MB to the peer that does not read, interleaved with small messages to the healthy peer.
         byte[] data = new byte[1_000_000];
         for (int at = 0; at < Messages; at++)
         {
@@ -219,7 +219,7 @@ public sealed class FaultyPeerTests
 
     [Theory]
     [InlineData("HTTP/1.1 410 Gone", 1)]
-    [InlineData("HTTP/1.1 403 Forbidden", 1)] // an answer to what is posted
+    [InlineData("HTTP/1.1 403 Forbidden", 1)] // means "removed" in response to a POST
     [InlineData("HTTP/1.1 404 Not Found", 0)]
     [InlineData("HTTP/1.1 412 Precondition Failed", 0)]
     [InlineData("HTTP/1.1 500 Internal Server Error", 0)]
@@ -235,7 +235,8 @@ public sealed class FaultyPeerTests
         await PeerNode.UntilAsync(
             () =>
             {
-                // An answer may get lost, as the peer answers before it has read all.
+                // Resend if needed: the response can be lost, because the peer replies before it has read the whole
+                // request.
                 if (node.Removals < removals)
                     node.Transport.Send(heartbeat);
                 return peer.Requests >= 8 && node.Unreachable > 0 && node.Removals >= removals;
@@ -245,7 +246,8 @@ public sealed class FaultyPeerTests
         Assert.Equal(removals, node.Removals);
     }
 
-    /// <summary>An answer without a version is from before there were such streams, or from no etcd at all.</summary>
+    /// <summary>A response without a usable version comes from a server that predates these streams or is not etcd.
+    /// </summary>
     [Theory]
     [InlineData("")]
     [InlineData("X-Server-Version: bogus\r\n")]

@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>No bytes make a decoder throw, or take memory that did not come with them.</summary>
+/// <summary>No input may make a decoder throw, or allocate much more memory than the input's size.</summary>
 public sealed class HostileFrameTests
 {
     private static readonly StreamKind[] Kinds = [StreamKind.Appends, StreamKind.Messages];
@@ -39,7 +39,7 @@ public sealed class HostileFrameTests
         var random = new Random(seed);
         byte[] noise = new byte[random.Next(300)];
         random.NextBytes(noise);
-        noise.AsSpan(0, Math.Min(noise.Length, random.Next(12))).Clear(); // small lengths lead further in
+        noise.AsSpan(0, Math.Min(noise.Length, random.Next(12))).Clear(); // small lengths parse further
         foreach (StreamKind kind in Kinds)
             ReadAll(kind, new ReadOnlySequence<byte>(noise));
         _ = RaftMessageDecoder.TryDecode(noise);
@@ -94,7 +94,7 @@ public sealed class HostileFrameTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 10_000);
     }
 
-    /// <summary>An entry of nothing takes two bytes on the wire and fifty in memory.</summary>
+    /// <summary>An empty entry takes two bytes on the wire but about fifty in memory.</summary>
     [Fact]
     public void A_message_of_countless_empty_entries_is_refused()
     {
@@ -110,16 +110,16 @@ public sealed class HostileFrameTests
     }
 
     [Theory]
-    [InlineData("0803" + "12")] // the value of a number is missing
-    [InlineData("0A00")] // a type that is no number
-    [InlineData("3803")] // entries that are a number
-    [InlineData("3A05" + "0800")] // more promised than there is
+    [InlineData("0803" + "12")] // a tag without a value
+    [InlineData("0A00")] // the type field is not a varint
+    [InlineData("3803")] // the entries field is a varint
+    [InlineData("3A05" + "0800")] // the length exceeds the data
     [InlineData("3AFFFFFFFFFFFFFFFFFF01")]
-    [InlineData("4A03" + "120108")] // in the midst of a snapshot's metadata
-    [InlineData("08FFFFFFFFFFFFFFFFFFFFFF01")] // a number without an end
+    [InlineData("4A03" + "120108")] // truncated snapshot metadata
+    [InlineData("08FFFFFFFFFFFFFFFFFFFFFF01")] // an overlong varint
     [InlineData("00")] // field 0
     [InlineData("0B0C")] // a group
-    [InlineData("3A020803")] // an entry of a kind that nobody could apply
+    [InlineData("3A020803")] // an unknown entry type
     public void What_is_no_message_is_refused(string hex) =>
         Assert.Null(RaftMessageDecoder.TryDecode(Convert.FromHexString(hex)));
 
@@ -128,8 +128,8 @@ public sealed class HostileFrameTests
     public void Fields_of_later_versions_are_passed_over(string hex) =>
         Assert.Equal(MessageType.Append, RaftMessageDecoder.TryDecode(Convert.FromHexString(hex))!.Type);
 
-    /// <summary>A stream joined in its midst, or played again: the numbers do not fit each other, and it is for Raft to
-    /// see that; the decoder must only not fail.</summary>
+    /// <summary>If a stream is replayed or starts in the middle, its terms and indexes are inconsistent. Raft detects
+    /// that; the decoder only has to avoid failing.</summary>
     [Fact]
     public void Appends_that_go_on_from_nothing_are_read()
     {
@@ -152,7 +152,7 @@ public sealed class HostileFrameTests
         IStreamDecoder decoder = kind.CreateDecoder(new NodeId(1), new NodeId(2));
         while (decoder.TryRead(ref bytes, out _) == FrameOutcome.Taken)
         {
-            // Each frame taken is shorter by at least a byte, so this ends.
+            // Each frame consumes at least one byte, so the loop terminates.
         }
     }
 }

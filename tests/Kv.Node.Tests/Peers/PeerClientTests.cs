@@ -3,12 +3,12 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>What is asked of peers beside Raft, where they do not answer as they should.</summary>
+/// <summary>Tests non-Raft requests to peers that respond incorrectly.</summary>
 public sealed class PeerClientTests
 {
     private const string CutOff = "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{\"etcdserver\"";
 
-    /// <summary>Whoever asks from time to time would else be ended by it.</summary>
+    /// <summary>Any other exception type would crash the background loops that poll peers.</summary>
     [Fact]
     public async Task An_answer_that_breaks_off_is_none()
     {

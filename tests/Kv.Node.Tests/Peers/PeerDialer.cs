@@ -5,7 +5,7 @@ using Kv.Server.Peers;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>A peer's side of one connection to a node, by hand.</summary>
+/// <summary>A raw socket connection to a node, on which the test acts as a peer.</summary>
 internal sealed class PeerDialer : IDisposable
 {
     private PeerDialer(Socket socket) => Stream = new NetworkStream(socket, ownsSocket: true);
@@ -19,7 +19,7 @@ internal sealed class PeerDialer : IDisposable
         return new PeerDialer(socket);
     }
 
-    /// <summary>Asks for a stream, and returns when its head has come.</summary>
+    /// <summary>Opens a stream and returns once the response headers have arrived.</summary>
     public static async Task<PeerDialer> OpenStreamAsync(PeerNode node, StreamKind kind, NodeId self)
     {
         PeerDialer dialer = await ConnectAsync(node);
@@ -55,7 +55,7 @@ internal sealed class PeerDialer : IDisposable
         return content;
     }
 
-    /// <summary>All that comes until the node closes the connection, however it does that.</summary>
+    /// <summary>Reads until the node closes or resets the connection.</summary>
     public async Task<string> ReadToEndAsync()
     {
         var text = new MemoryStream();
@@ -65,7 +65,7 @@ internal sealed class PeerDialer : IDisposable
         }
         catch (IOException)
         {
-            // Reset.
+            // The connection was reset.
         }
 
         return Encoding.Latin1.GetString(text.ToArray());

@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>A member as its peers see it: transport and server are the real ones, behind them is no store and no Raft,
-/// but what they would be told is kept.</summary>
+/// <summary>A test member with a real transport and peer server, but no store or Raft. It records the messages and
+/// reports that they would receive.</summary>
 internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -76,15 +76,15 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     public Func<long, PeerAnswer<PeerHash>> Hash { get; set; } =
         _ => PeerAnswer.Refuse<PeerHash>(400, "mvcc: required revision has been compacted");
 
-    /// <summary>How often it was told that a message to a peer was lost.</summary>
+    /// <summary>The number of ReportUnreachable calls.</summary>
     public int Unreachable => Volatile.Read(ref _unreachable);
 
-    /// <summary>How often it was told that nothing listens at a peer's address.</summary>
+    /// <summary>The number of ReportRefused calls.</summary>
     public int Refused => Volatile.Read(ref _refused);
 
     public int Removals => Volatile.Read(ref _removals);
 
-    /// <summary>How often a peer ceased to be active.</summary>
+    /// <summary>The number of times a peer became inactive.</summary>
     public int Losses => Volatile.Read(ref _losses);
 
     public long SentBytes => Volatile.Read(ref _sentBytes);
@@ -93,7 +93,7 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 
     public ChannelReader<Message> Received => _received.Reader;
 
-    /// <summary>A node that listens.</summary>
+    /// <summary>Creates a node and starts listening.</summary>
     public static async Task<PeerNode> StartAsync(
         ulong id, Func<PeerTransportOptions, PeerTransportOptions>? change = null)
     {
@@ -108,7 +108,7 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
         await _server.StartAsync([EndPoint]);
     }
 
-    /// <summary>Its address stays, but nobody answers there.</summary>
+    /// <summary>Stops the server but keeps the node's address.</summary>
     public async Task StopListeningAsync()
     {
         await _server!.DisposeAsync();
@@ -125,7 +125,7 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until streams are open both ways, so that nothing is posted one by one any more.</summary>
+    /// <summary>Waits until streams are open in both directions, so that no message is sent by POST.</summary>
     public static async Task UntilConnectedAsync(params PeerNode[] nodes)
     {
         foreach (PeerNode node in nodes)
@@ -135,7 +135,7 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
         }
     }
 
-    /// <summary>Whether it can write to the peer on both streams.</summary>
+    /// <summary>Whether both outgoing streams to the peer are connected.</summary>
     public bool HasStreamsTo(NodeId peer) =>
         Transport.FindSender(peer, StreamKind.Appends) is { IsAttached: true }
         && Transport.FindSender(peer, StreamKind.Messages) is { IsAttached: true };

@@ -9,7 +9,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>Requests that were made to a member of a real cluster, made to ours.</summary>
+/// <summary>Replays requests recorded against a real etcd member and compares the responses.</summary>
 public sealed partial class PeerSiteTests : IAsyncLifetime
 {
     private const int KeepAliveAtFollower = 59;
@@ -74,16 +74,16 @@ public sealed partial class PeerSiteTests : IAsyncLifetime
             return;
         }
 
-        bool hasTime = line.GetProperty("path").GetString() == "/raft/probing"; // of which the length varies
+        bool hasTime = line.GetProperty("path").GetString() == "/raft/probing"; // its length varies
         Assert.Equal(Headers(line.GetProperty("resp_headers"), hasTime), Headers(response, hasTime));
-        if (response.Headers.TransferEncodingChunked != true) // that one is a stream, and has no end
+        if (response.Headers.TransferEncodingChunked != true) // chunked means an endless stream
         {
             string body = await response.Content.ReadAsStringAsync();
             Assert.Equal(Now().Replace(line.GetProperty("resp").GetString()!, "?"), Now().Replace(body, "?"));
         }
     }
 
-    /// <summary>These carried a lease of 100 s, so the recording shows how the messages look.</summary>
+    /// <summary>The expected bytes come from a recording with a 100 s lease.</summary>
     [Theory]
     [InlineData("/leases", "0807", "10071864")]
     [InlineData("/leases/internal", "0A0208071001", "0A080A00100718632064")]
@@ -117,7 +117,7 @@ public sealed partial class PeerSiteTests : IAsyncLifetime
         Assert.Equal("application/json", response.Content.Headers.ContentType!.ToString());
     }
 
-    /// <summary>What can be said on a connection and is not HTTP, or is not finished, ends that connection.</summary>
+    /// <summary>Malformed or incomplete HTTP closes only that connection.</summary>
     [Theory]
     [InlineData("\0\u0001\u0002garbage\r\n\r\n")]
     [InlineData("GET /raft/stream/msgapp/1 HTTP/9.9\r\n\r\n")]
@@ -131,7 +131,7 @@ public sealed partial class PeerSiteTests : IAsyncLifetime
 
         string answer = await dialer.ReadToEndAsync();
 
-        // Refused if the answer was written before the end of the connection was seen: "400", and "505" of a version.
+        // The response is empty if the connection closed first. Otherwise it is a 4xx, or 505 for a bad HTTP version.
         Assert.Matches("^$|^HTTP/1.1 (4|505 )", answer);
         using HttpResponseMessage next = await Client.GetAsync(_node.Url + "/version");
         Assert.Equal(200, (int)next.StatusCode);
@@ -171,7 +171,7 @@ public sealed partial class PeerSiteTests : IAsyncLifetime
         if (!IsBrokenOff(line))
             return [];
 
-        // These were not kept: a message for another member, and one from a member that was removed.
+        // Rebuild the two bodies that were not recorded: a message for another member, and one from a removed member.
         ulong to = number == MessageFromRemoved ? Id("m1") : 99;
         ulong from = number == MessageFromRemoved ? Id("m4") : Id("m3");
         return WireBytes.Encode(
@@ -188,7 +188,7 @@ public sealed partial class PeerSiteTests : IAsyncLifetime
     private static string[] Headers(HttpResponseMessage response, bool hasTime) => Comparable(
         response.Headers.Concat(response.Content.Headers)
             .Select(each => $"{each.Key}: {string.Join(", ", each.Value)}")
-            .Where(text => text != "Content-Length: 0"), // the client says so of itself where there is no body
+            .Where(text => text != "Content-Length: 0"), // HttpClient adds this for an empty body
         hasTime);
 
     private static string[] Comparable(IEnumerable<string> headers, bool hasTime) =>

@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>Ours against what Google's library makes of the same protocol.</summary>
+/// <summary>Compares the Raft message codec with Google.Protobuf.</summary>
 public sealed class RaftMessageCodecTests
 {
     private static readonly MessageStyle[] Styles = Enum.GetValues<MessageStyle>();
@@ -61,7 +61,7 @@ public sealed class RaftMessageCodecTests
             AssertSame(one, other!);
     }
 
-    /// <summary>The short form is what makes the stream worth having.</summary>
+    /// <summary>This compact encoding is the purpose of the append stream.</summary>
     [Fact]
     public void An_append_that_goes_on_from_the_last_costs_its_entries_alone()
     {
@@ -86,7 +86,7 @@ public sealed class RaftMessageCodecTests
             StringComparison.Ordinal);
     }
 
-    /// <summary>The hot path: what is made of a heartbeat or an acknowledgement is the message itself.</summary>
+    /// <summary>On the hot path, a heartbeat or acknowledgement must allocate only the message object.</summary>
     [Fact]
     public void Reading_and_writing_allocate_no_more_than_the_message()
     {
@@ -105,7 +105,7 @@ public sealed class RaftMessageCodecTests
         const int Rounds = 1000;
 
         long allocated = 0;
-        for (int pass = 0; pass < 2; pass++) // the first lets the runtime settle
+        for (int pass = 0; pass < 2; pass++) // the first pass is a warm-up
         {
             long before = GC.GetAllocatedBytesForCurrentThread();
             for (int round = 0; round < Rounds; round++)

@@ -2,7 +2,7 @@ using Kv.Raft;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>Messages of every kind, with what such a kind has.</summary>
+/// <summary>Generates random Raft messages of every type, with the fields that the type uses.</summary>
 internal sealed class RandomMessages(Random random)
 {
     private static readonly MessageType[] Types = Enum.GetValues<MessageType>();
@@ -29,7 +29,7 @@ internal sealed class RandomMessages(Random random)
         };
     }
 
-    /// <summary>Appends of one leader to one follower, mostly each going on where the last one ended.</summary>
+    /// <summary>Appends from one leader to one follower. Most continue where the previous one ended.</summary>
     public IEnumerable<Message> Appends(int count)
     {
         ulong term = 1;
@@ -80,6 +80,6 @@ internal sealed class RandomMessages(Random random)
         return bytes;
     }
 
-    /// <summary>Of any length in bits, zero included.</summary>
+    /// <summary>A random number of random bit length, possibly zero.</summary>
     private ulong Number() => (ulong)random.NextInt64(long.MaxValue) >> random.Next(64);
 }

@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>Exchanges between members of real clusters, kept in <c>tests/fixtures/wire</c>.</summary>
+/// <summary>Peer traffic recorded from real etcd clusters, stored in <c>tests/fixtures/wire</c>.</summary>
 internal static class RecordedPeer
 {
     private static readonly string Folder = Path.GetFullPath(Path.Combine(SourceFolder(), "../../fixtures/wire"));
@@ -14,14 +14,14 @@ internal static class RecordedPeer
 
     private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
 
-    /// <summary>The files of a version whose names contain a word, without <c>peer-</c> and <c>.bin</c>. The larger
-    /// ones are compressed.</summary>
+    /// <summary>The names of a version's recordings that contain the given word, without <c>peer-</c> and <c>.bin</c>.
+    /// Large recordings are stored compressed.</summary>
     public static IEnumerable<string> Names(string version, string word) =>
         Directory.EnumerateFiles(Folder, $"peer-{version}-*{word}*.bin*")
             .Select(path => Path.GetFileName(path).Split(".bin")[0]["peer-".Length..])
             .Order(StringComparer.Ordinal);
 
-    /// <summary>The body, without the head and the framing of its chunks.</summary>
+    /// <summary>The HTTP body, with headers and chunked encoding removed.</summary>
     public static byte[] Body(string name)
     {
         byte[] all = Read(Path.Combine(Folder, $"peer-{name}.bin"));

@@ -6,8 +6,8 @@ using Kv.Server.Peers.Wire;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>What members of real clusters wrote is read, and written again byte by byte as that version
-/// wrote it.</summary>
+/// <summary>Decodes streams recorded from real etcd clusters. Re-encoding them in that version's style must give
+/// identical bytes.</summary>
 public sealed class RecordedStreamTests
 {
     private static readonly (string Version, MessageStyle Style)[] Versions =
@@ -60,7 +60,7 @@ public sealed class RecordedStreamTests
         var decoder = new MsgAppDecoder(ends[1], ends[0]);
         var messages = new List<Message?>();
 
-        // Byte by byte: every frame is seen incomplete at each of its lengths.
+        // Feed one byte at a time, so that the decoder sees every incomplete prefix of each frame.
         int start = 0;
         for (int end = 0; end <= Math.Min(recorded.Length, 1000); end++)
         {
@@ -122,7 +122,7 @@ public sealed class RecordedStreamTests
         Assert.NotEqual(0UL, next);
     }
 
-    /// <summary>Who writes and who reads: the first whole message says so.</summary>
+    /// <summary>The stream's sender and receiver, taken from its first full message.</summary>
     private static NodeId[] Ends(byte[] stream)
     {
         ReadOnlySpan<byte> rest = stream.AsSpan().TrimStart((byte)0);

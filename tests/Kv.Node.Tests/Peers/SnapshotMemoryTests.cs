@@ -6,8 +6,8 @@ namespace Kv.Node.Tests.Peers;
 [Collection(nameof(AllocationTests))]
 public sealed class SnapshotMemoryTests
 {
-    /// <summary>All of it is one process here, sender and receiver: what is allocated for 200 MB must be a matter of
-    /// buffers.</summary>
+    /// <summary>Sender and receiver both run in this process. Transferring 200 MB must allocate only a few buffers.
+    /// </summary>
     [Fact]
     public async Task However_large_a_store_is_little_of_it_is_in_memory()
     {

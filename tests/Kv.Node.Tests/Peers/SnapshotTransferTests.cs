@@ -9,7 +9,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>A whole store on its way from one member to another.</summary>
+/// <summary>Tests sending snapshots between members.</summary>
 public sealed class SnapshotTransferTests
 {
     [Fact]
@@ -190,7 +190,7 @@ public sealed class SnapshotTransferTests
         Assert.True(TestSnapshots.IsRight(0, content));
     }
 
-    /// <summary>The file is there for good before Raft hears of it: a crash right after finds it.</summary>
+    /// <summary>The file must be durable before Raft receives the snapshot message.</summary>
     [Fact]
     public async Task A_kept_page_file_survives_a_crash_and_a_discarded_one_is_gone()
     {
@@ -221,7 +221,7 @@ public sealed class SnapshotTransferTests
         Assert.Equal(content, read[..content.Length]);
     }
 
-    /// <summary>Else whoever syncs its log on the same disk would wait for all of it at the end.</summary>
+    /// <summary>Otherwise a WAL sync on the same disk would have to wait for the whole file.</summary>
     [Fact]
     public async Task A_large_page_file_is_synced_while_it_comes()
     {
@@ -231,7 +231,7 @@ public sealed class SnapshotTransferTests
         await using IIncomingSnapshot file = new ReceivedPageFiles(disk, files).Begin(7);
         disk.FailNextSync = true;
 
-        // One stretch is synced while the next one comes, and no more is taken until it is.
+        // Each section is synced while the next is received, so the failed sync surfaces in the second write.
         var stretch = new ReadOnlySequence<byte>(new byte[17 * 1024 * 1024]);
         await file.WriteAsync(stretch);
         await Assert.ThrowsAsync<IOException>(() => file.WriteAsync(stretch).AsTask());
@@ -267,7 +267,7 @@ public sealed class SnapshotTransferTests
         return head;
     }
 
-    /// <summary>Posts a body of which so many bytes are still to come.</summary>
+    /// <summary>Starts a POST whose Content-Length includes the given number of bytes that are not sent yet.</summary>
     private static async Task<PeerDialer> PostAsync(PeerNode node, byte[] body, int rest)
     {
         PeerDialer dialer = await PeerDialer.ConnectAsync(node);

@@ -4,7 +4,7 @@ using Kv.Server.Peers;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>Stores of any length, made up as they are read: byte n is n modulo 251.</summary>
+/// <summary>Generates snapshots of any size on the fly. Byte n has the value n modulo 251.</summary>
 internal sealed class TestSnapshots
 {
     private const int Cycle = 251;
@@ -16,7 +16,7 @@ internal sealed class TestSnapshots
     /// <summary>Called before each read.</summary>
     public Action OnRead { get; set; } = () => { };
 
-    /// <summary>How many are open now.</summary>
+    /// <summary>The number of snapshots that are not yet disposed.</summary>
     public int OpenCount => Volatile.Read(ref _open);
 
     public IOutgoingSnapshot Open(Message message)
@@ -25,7 +25,7 @@ internal sealed class TestSnapshots
         return new Snapshot(this, message);
     }
 
-    /// <summary>Whether these bytes belong there.</summary>
+    /// <summary>Whether the bytes match the generated content at this offset.</summary>
     public static bool IsRight(long offset, ReadOnlySpan<byte> bytes)
     {
         byte expected = (byte)(offset % Cycle);
@@ -62,16 +62,16 @@ internal sealed class TestSnapshots
     }
 }
 
-/// <summary>Looks at what comes and keeps nothing of it.</summary>
+/// <summary>Verifies and counts incoming snapshot data without storing it.</summary>
 internal sealed class CountingSink : ISnapshotSink
 {
     private long _kept;
     private int _discarded;
 
-    /// <summary>Thrown in place of the first write.</summary>
+    /// <summary>If set, the first write throws this exception.</summary>
     public IOException? Fault { get; set; }
 
-    /// <summary>The length of the last that was kept; negative if its content was wrong.</summary>
+    /// <summary>The length of the last completed snapshot; negative if its content was wrong.</summary>
     public long KeptBytes => Volatile.Read(ref _kept);
 
     public ulong Index { get; private set; }

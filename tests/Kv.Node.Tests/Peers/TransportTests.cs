@@ -3,7 +3,7 @@ using Kv.Server.Peers.Wire;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>Transports against each other, over real sockets.</summary>
+/// <summary>Tests transports that are connected over real sockets.</summary>
 public sealed class TransportTests
 {
     [Fact]
@@ -53,7 +53,7 @@ public sealed class TransportTests
     {
         await using PeerNode one = await PeerNode.StartAsync(1);
         await using PeerNode two = await PeerNode.StartAsync(2);
-        one.Transport.AddPeer(two.Id, [two.Url]); // two does not dial: it knows of none
+        one.Transport.AddPeer(two.Id, [two.Url]); // node two has no peers, so it opens no streams
 
         one.Transport.Send(Heartbeat(one, two, commit: 5));
         Message got = await two.NextAsync();
@@ -62,7 +62,8 @@ public sealed class TransportTests
         await PeerNode.UntilAsync(() => one.Transport.ActiveSince(two.Id) is not null, "active by posts");
     }
 
-    /// <summary>A member that joins must answer the leader before it has come to the entry that names it.</summary>
+    /// <summary>A joining member must reply to the leader before it has applied the entry that adds the leader.
+    /// </summary>
     [Fact]
     public async Task A_stranger_that_tells_its_address_is_answered()
     {
@@ -143,7 +144,7 @@ public sealed class TransportTests
         one.Removed[two.Id] = true;
         one.Transport.RemovePeer(two.Id);
 
-        // Two dials again, is told that it was removed, and so is to stop.
+        // Node two redials and learns that it was removed and must stop.
         await PeerNode.UntilAsync(() => two.Removals > 0, "told of its removal");
         two.Transport.Send(Heartbeat(two, one, commit: 1));
         one.Transport.Send(Heartbeat(one, two, commit: 1));
@@ -240,7 +241,7 @@ public sealed class TransportTests
             from.Transport.Send(other);
         }
 
-        // Each stream keeps its order; between the two there is none.
+        // Order is preserved within each stream, but not across the two.
         var got = new List<Message>();
         while (got.Count < 2 * Count)
             got.Add(await to.NextAsync());

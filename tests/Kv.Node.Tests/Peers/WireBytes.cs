@@ -5,7 +5,7 @@ using Kv.Server.Peers.Wire;
 
 namespace Kv.Node.Tests.Peers;
 
-/// <summary>Bytes of the peers' protocol, made and taken apart without a socket.</summary>
+/// <summary>Encodes and decodes the peer protocol in memory.</summary>
 internal static class WireBytes
 {
     public static byte[] Encode(Message message, MessageStyle style)
@@ -20,7 +20,7 @@ internal static class WireBytes
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Writes messages, null for heartbeats, as one stream.</summary>
+    /// <summary>Encodes messages as one stream. A null item is a link heartbeat.</summary>
     public static byte[] EncodeStream(StreamKind kind, MessageStyle style, IEnumerable<Message?> messages)
     {
         IStreamEncoder encoder = kind.CreateEncoder(style);
@@ -32,7 +32,7 @@ internal static class WireBytes
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Reads all whole frames of a stream; says how many bytes they were.</summary>
+    /// <summary>Decodes all complete frames and returns them with the number of bytes consumed.</summary>
     public static (List<Message?> Messages, long Bytes) DecodeStream(
         IStreamDecoder decoder, ReadOnlySequence<byte> bytes)
     {
@@ -45,7 +45,7 @@ internal static class WireBytes
         return (messages, bytes.Length - rest.Length);
     }
 
-    /// <summary>The same bytes in segments of the lengths drawn, as they come from a pipe.</summary>
+    /// <summary>Splits bytes into segments of the given lengths, as a pipe would deliver them.</summary>
     public static ReadOnlySequence<byte> Split(byte[] bytes, Func<int> nextLength)
     {
         var first = new Segment(ReadOnlyMemory<byte>.Empty, null);

@@ -3,21 +3,21 @@ using Kv.Raft;
 
 namespace Kv.Node.Tests.Raft;
 
-/// <summary>What must hold in any cluster at any time, whatever is lost, late, repeated or crashes. Each is checked
-/// against all that any member has ever shown, as soon as a member has done anything:
+/// <summary>Raft's safety invariants, which must hold despite crashes and lost, delayed or duplicated messages. They
+/// are checked after every step, against the history of all members:
 /// <list type="bullet">
-/// <item>one leader in a term, elected by votes of a quorum, and one vote of each member in a term (§5.2);</item>
-/// <item>terms only ever rise;</item>
-/// <item>an entry's id names its content and all that comes before it (Log Matching, §5.3);</item>
-/// <item>a leader commits by counting what a quorum has on disk, and only entries of its own term (§5.4.2);</item>
-/// <item>what was committed anywhere is the same everywhere, and in the log of every later leader (§5.4);</item>
-/// <item>no two stores differ in what they applied at an index, nor in the membership there;</item>
-/// <item>no member says what cannot be true beside what another holds;</item>
-/// <item>a read sees all that was committed anywhere before it was asked (§8).</item>
+/// <item>A term has at most one leader, elected by a quorum. Members vote once per term (§5.2).</item>
+/// <item>Terms never decrease.</item>
+/// <item>An entry's ID determines its content and all earlier entries (Log Matching, §5.3).</item>
+/// <item>A leader commits only entries of its own term that a quorum has on disk (§5.4.2).</item>
+/// <item>A committed entry is the same everywhere and is in every later leader's log (§5.4).</item>
+/// <item>All stores apply the same entry and have the same membership at each index.</item>
+/// <item>No member sends a message that contradicts another member's state.</item>
+/// <item>A read sees everything that was committed before it started (§8).</item>
 /// </list></summary>
 internal sealed class ClusterRules(IReadOnlyDictionary<NodeId, Member> members)
 {
-    // More than are applied at once. What is before them was compared when it was applied.
+    // More entries than one step can apply. Older entries were compared when they were applied.
     private const int ComparedAgain = 50;
 
     private readonly Dictionary<ulong, NodeId> _leaders = [];
@@ -41,7 +41,7 @@ internal sealed class ClusterRules(IReadOnlyDictionary<NodeId, Member> members)
 
     public void OnReadAsked(ulong context) => _reads.Add(context, Committed);
 
-    /// <summary>To be called when the member has done one thing, and before it does another.</summary>
+    /// <summary>Call this after each step of a member.</summary>
     public void OnStep(Member member)
     {
         var now = new Seen(member.Raft.Term, member.Raft.Role, member.Raft.Committed);
@@ -58,7 +58,7 @@ internal sealed class ClusterRules(IReadOnlyDictionary<NodeId, Member> members)
         Committed = Math.Max(Committed, now.Committed);
     }
 
-    /// <summary>Forgets what a member had in memory only.</summary>
+    /// <summary>Resets the tracked state that a member loses in a restart.</summary>
     public void OnRestarted(Member member)
     {
         HardState durable = member.Disk.HardState;
@@ -115,7 +115,7 @@ internal sealed class ClusterRules(IReadOnlyDictionary<NodeId, Member> members)
         }
     }
 
-    // Its own vote it need not have sent to anybody; that it is on disk is checked as a term's first act.
+    // A leader's vote for itself is never sent as a message, so check that it is on disk instead.
     private void CheckElection(Member member)
     {
         ulong term = member.Raft.Term;
@@ -173,7 +173,7 @@ internal sealed class ClusterRules(IReadOnlyDictionary<NodeId, Member> members)
         _committed.TryAdd(id.Index, (id, member.Raft.Term));
     }
 
-    // A leader's are known at once; followers learn of them, and must be told the same.
+    // The entries that a member considers committed must match those recorded when a leader committed them.
     private void CompareCommitted(Member member)
     {
         ulong committed = member.Raft.Committed;
@@ -186,12 +186,12 @@ internal sealed class ClusterRules(IReadOnlyDictionary<NodeId, Member> members)
         _compared[member.Id] = Math.Max(committed, _compared.GetValueOrDefault(member.Id));
     }
 
-    /// <summary>An entry's id names its content and, with that, all that comes before it.</summary>
+    /// <summary>An entry's ID must determine its content and, by induction, all earlier entries.</summary>
     private void CheckLogMatching(Member member, in Entry entry)
     {
         EntryId previous = member.Memory.Find(entry.Index - 1)?.Id ?? member.Memory.Compacted;
         if (previous.Index != entry.Index - 1)
-            return; // forgotten here
+            return; // the previous entry was compacted
 
         (string Text, EntryId Previous) found = (Encoding.UTF8.GetString(entry.Data.Span), previous);
         (string Text, EntryId Previous) known = _entries.GetValueOrDefault(entry.Id, found);
@@ -199,7 +199,7 @@ internal sealed class ClusterRules(IReadOnlyDictionary<NodeId, Member> members)
         _entries[entry.Id] = found;
     }
 
-    /// <summary>A leader has all that leaders before it had committed.</summary>
+    /// <summary>A leader must have every entry committed by earlier leaders.</summary>
     private void CheckCompleteness(Member member)
     {
         foreach ((EntryId id, ulong byTerm) in _committed.Values)

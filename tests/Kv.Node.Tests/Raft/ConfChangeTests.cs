@@ -8,9 +8,9 @@ public sealed class ConfChangeTests
     private static readonly NodeId N1 = new(1);
     private static readonly NodeId N2 = new(2);
 
-    /// <summary>Whatever changes are made one after another, the membership stays sound: some voter; nobody both voter
-    /// and learner; a learner to be is a voter that goes; and without a joint membership in between, no two following
-    /// sets of voters differ by more than one, so that their majorities overlap.</summary>
+    /// <summary>After any sequence of changes, there is at least one voter, no member is both voter and learner, and
+    /// every pending learner is an outgoing voter. Without joint consensus, consecutive voter sets differ by at most
+    /// one member, so their majorities overlap.</summary>
     [Theory]
     [Seeds(200)]
     public void A_membership_stays_sound(int seed)

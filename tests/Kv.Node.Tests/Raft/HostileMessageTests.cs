@@ -5,7 +5,7 @@ namespace Kv.Node.Tests.Raft;
 
 public sealed class HostileMessageTests
 {
-    /// <summary>No message, however senseless, ends the process.</summary>
+    /// <summary>No message, however invalid, may crash the node.</summary>
     [Theory]
     [Seeds(100)]
     public void Senseless_messages_do_no_harm(int seed)

@@ -3,8 +3,8 @@ using Kv.Raft;
 
 namespace Kv.Node.Tests.Raft;
 
-/// <summary>A node with its disk and its store, driven step by step: what it wants written, applied and sent gathers in
-/// queues until the test lets it happen. A crash loses what had not happened.</summary>
+/// <summary>A Raft node with a fake disk and store, driven step by step. Writes, applies and sends are queued until the
+/// test runs them. A crash discards the queued work.</summary>
 internal sealed class Member
 {
     private readonly Func<NodeId, RaftOptions> _options;
@@ -27,7 +27,7 @@ internal sealed class Member
 
     public MemberDisk Disk { get; private set; }
 
-    /// <summary>The log as the node has it, written or not; so far as its output was taken.</summary>
+    /// <summary>The node's in-memory log, including unwritten entries, as of the last output taken.</summary>
     public MemberDisk Memory { get; private set; }
 
     public MemberStore Store { get; private set; }
@@ -64,7 +64,7 @@ internal sealed class Member
         return output;
     }
 
-    /// <summary>Lets the oldest write become durable, and the promises leave that waited for it.</summary>
+    /// <summary>Makes the oldest write durable and sends the messages that were waiting for it.</summary>
     public Output Persist()
     {
         Output output = _unwritten.Dequeue();
@@ -76,7 +76,7 @@ internal sealed class Member
         return output;
     }
 
-    /// <summary>Whether what is next to be applied may be: a snapshot is stored before the store takes it in.</summary>
+    /// <summary>Whether the next output can be applied. A snapshot must be persisted before it is applied.</summary>
     public bool CanApply =>
         _unapplied.TryPeek(out Output? next) && (next.Snapshot is null || !_unwritten.Contains(next));
 
@@ -95,8 +95,8 @@ internal sealed class Member
         return output;
     }
 
-    /// <summary>Applies so many entries of those that are next, and is still at it: the node hears of changes of the
-    /// membership one by one, and of the rest when all is done.</summary>
+    /// <summary>Applies only the first entries of the next batch. Raft is notified of each membership change at once,
+    /// but of other entries only when the batch finishes.</summary>
     public IReadOnlyList<Entry> ApplyFirst(int count)
     {
         List<Entry> first = _unapplied.Peek().Committed[..count];
@@ -124,7 +124,7 @@ internal sealed class Member
         Memory.Compact(index);
     }
 
-    /// <summary>Stops at once. Of the write that was under way, the first so many entries are on disk.</summary>
+    /// <summary>Crashes the member. The given number of entries from the write in progress reach the disk.</summary>
     public void Crash(int tornEntries = 0)
     {
         IsUp = false;

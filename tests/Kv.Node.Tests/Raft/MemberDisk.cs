@@ -2,19 +2,19 @@ using Kv.Raft;
 
 namespace Kv.Node.Tests.Raft;
 
-/// <summary>What a crash leaves of a member's log.</summary>
+/// <summary>The durable part of a member's log, which survives a crash.</summary>
 internal sealed class MemberDisk(RestoredState initial)
 {
     private readonly List<Entry> _entries = [.. initial.Entries];
 
-    // A commit index alone is written and not synced, so it may get lost, until the next sync.
+    // A change to only the commit index is not synced, so a crash before the next sync can lose it.
     private HardState _unsynced = initial.HardState;
 
     public HardState HardState { get; private set; } = initial.HardState;
 
     public EntryId Compacted { get; private set; } = initial.Compacted;
 
-    /// <summary>The last snapshot that was stored, which the store takes in at a restart if it had not.</summary>
+    /// <summary>The last persisted snapshot. A restart applies it to the store if that had not happened yet.</summary>
     public Snapshot? Snapshot { get; private set; }
 
     public void Write(Output output)
@@ -32,8 +32,7 @@ internal sealed class MemberDisk(RestoredState initial)
             HardState = _unsynced;
     }
 
-    /// <summary>A crash in the middle of a write: the first entries of it are there, and nothing that
-    /// follows.</summary>
+    /// <summary>Simulates a crash during a write, in which only the first entries are persisted.</summary>
     public void WriteTorn(Output output, int entries)
     {
         if (output.Snapshot is null)
@@ -50,7 +49,7 @@ internal sealed class MemberDisk(RestoredState initial)
         _entries.RemoveRange(0, count);
     }
 
-    /// <summary>The entry at <paramref name="index"/>; null if it is gone, or not there yet.</summary>
+    /// <summary>The entry at <paramref name="index"/>, or null if it was compacted or not yet written.</summary>
     public Entry? Find(ulong index) =>
         index > Compacted.Index && index - Compacted.Index <= (ulong)_entries.Count
             ? _entries[Position(index)]

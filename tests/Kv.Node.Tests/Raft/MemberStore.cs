@@ -4,8 +4,8 @@ using Kv.Raft;
 
 namespace Kv.Node.Tests.Raft;
 
-/// <summary>A store that remembers all it has applied, so that stores can be compared entry by entry. As in a real one,
-/// what was applied last is lost in a crash, and applied again.</summary>
+/// <summary>A store that records every applied entry, so that stores can be compared. As in a real store, a crash loses
+/// the most recent entries, which are then applied again.</summary>
 internal sealed class MemberStore(ulong applied, ConfState conf)
 {
     private List<(EntryId Id, string Text)> _history = [];
@@ -30,12 +30,12 @@ internal sealed class MemberStore(ulong applied, ConfState conf)
 
     public ConfState ConfAt(ulong index) => _confs[index];
 
-    /// <summary>From here on a crash loses nothing of what was applied before.</summary>
+    /// <summary>Makes everything applied so far survive a crash.</summary>
     public void Save() => _saved = null;
 
     public MemberStore AsAfterCrash() => _saved ?? this;
 
-    /// <summary>The whole store as a snapshot's data, one entry a line.</summary>
+    /// <summary>Serializes the store as a snapshot, with one entry per line.</summary>
     public Snapshot ToSnapshot(EntryId atLeast)
     {
         Assert.True(Applied >= atLeast.Index);

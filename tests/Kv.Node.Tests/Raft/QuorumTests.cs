@@ -5,8 +5,8 @@ namespace Kv.Node.Tests.Raft;
 
 public sealed class QuorumTests
 {
-    /// <summary>Against the definition: a majority of a set is more than half of it, and of two sets, of
-    /// both.</summary>
+    /// <summary>Compares with the definition: a majority is more than half of the voters, and a joint configuration
+    /// needs a majority of both sets.</summary>
     [Theory]
     [Seeds(200)]
     public void Decides_as_the_definition_of_a_majority_does(int seed)

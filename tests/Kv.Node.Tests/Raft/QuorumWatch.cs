@@ -2,14 +2,13 @@ using Kv.Raft;
 
 namespace Kv.Node.Tests.Raft;
 
-/// <summary>Sees that no leader that checks its quorum goes on leading without one (Raft thesis §6.2): two election
-/// timeouts after it has last heard from a majority it leads no more. A change of the membership or a transfer of
-/// leadership gives it that time again.</summary>
+/// <summary>Verifies CheckQuorum (Raft thesis §6.2): a leader must step down within two election timeouts of last
+/// hearing from a majority. A membership change or leadership transfer restarts that period.</summary>
 internal sealed class QuorumWatch(int electionTicks)
 {
     private readonly Dictionary<NodeId, Reign> _reigns = [];
 
-    /// <summary>How often a leader was found to lead by right when it had long been in office.</summary>
+    /// <summary>The number of checks that passed for a leader older than two election timeouts.</summary>
     public int Proven { get; private set; }
 
     /// <summary>A message has arrived at a member.</summary>
@@ -22,7 +21,7 @@ internal sealed class QuorumWatch(int electionTicks)
 
     public void OnTransfer(Member member) => _reigns.Remove(member.Id);
 
-    /// <summary>The member has seen a tick.</summary>
+    /// <summary>Call this after each tick of a member.</summary>
     public void OnTick(Member member)
     {
         if (ReignOf(member) is not { } reign)

@@ -7,15 +7,15 @@ public sealed class RaftCostTests
     private const int BatchCount = 100;
     private const int BatchLength = 100;
 
-    /// <summary>The entries lie in arrays that are there already, and outputs are filled again and again: what a lone
-    /// voter allocates for an entry is what its proposer brought.</summary>
+    /// <summary>Entry arrays and outputs are reused, so a sole voter allocates nothing beyond the data that the
+    /// proposer supplies.</summary>
     [Fact]
     public void A_lone_voter_allocates_nothing_for_an_entry()
     {
         RaftNode node = LoneLeader();
         var output = new Output();
         byte[] data = new byte[256];
-        Run(node, output, data); // grows what has to be grown
+        Run(node, output, data); // warm-up, to grow the buffers
 
         long before = GC.GetAllocatedBytesForCurrentThread();
         Run(node, output, data);

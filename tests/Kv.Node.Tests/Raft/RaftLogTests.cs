@@ -5,9 +5,8 @@ namespace Kv.Node.Tests.Raft;
 
 public sealed class RaftLogTests
 {
-    /// <summary>Against a list that forgets nothing and a disk that is written in order: through appends, replaced
-    /// entries, slow writes and compaction, the log holds the same entries, and calls durable only what the disk
-    /// holds.</summary>
+    /// <summary>Compares the log with a plain list and a sequential disk through appends, overwrites, slow writes and
+    /// compaction. The log must hold the same entries, and report as durable only those on disk.</summary>
     [Theory]
     [Seeds(60)]
     public void Holds_what_a_list_would_and_calls_durable_only_what_is(int seed)

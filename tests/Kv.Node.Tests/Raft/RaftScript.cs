@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Raft;
 
-/// <summary>Plays the commands of the transcripts: a cluster of nodes in which nothing happens but what a command says,
-/// and every message, write and application is told.</summary>
+/// <summary>Runs the commands of the Raft transcripts. The cluster acts only on command, and prints every message,
+/// write and apply.</summary>
 internal sealed class RaftScript
 {
     private const int RoundsMax = 1000;
@@ -219,7 +219,7 @@ internal sealed class RaftScript
             return;
         }
 
-        // Those without a number, which nobody waits for, go along.
+        // Also persist the preceding unnumbered writes, which Raft does not wait for.
         ulong number = 0;
         while (number == 0 && member.HasUnwritten)
             number = member.Persist().WriteNumber;
@@ -251,7 +251,7 @@ internal sealed class RaftScript
             _told.Length = start;
     }
 
-    /// <summary>Time passes for the named, with all that follows from each tick.</summary>
+    /// <summary>Ticks the named members and lets the cluster settle after each tick.</summary>
     private void Pass(Command command)
     {
         for (ulong i = 0; i < command.Number("ticks"); i++)

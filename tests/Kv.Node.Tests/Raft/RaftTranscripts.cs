@@ -2,7 +2,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Raft;
 
-/// <summary>Each mechanism of the protocol as a conversation with a few nodes, in transcripts/.</summary>
+/// <summary>Runs the transcripts in transcripts/, each of which shows one Raft mechanism on a few nodes.</summary>
 public sealed class RaftTranscripts
 {
     public static TheoryData<string> Files => [.. Transcript.FilesIn("transcripts")];

@@ -5,7 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Raft;
 
-/// <summary>How nodes, messages and outputs are written in the transcripts.</summary>
+/// <summary>Parses and formats nodes, messages and outputs for the transcripts.</summary>
 internal static class RaftWords
 {
     public static RaftOptions Options(Command settings, NodeId id, Random random) => new()
@@ -30,8 +30,8 @@ internal static class RaftWords
         Ids(command, "learners-next"),
         command.Has("autoleave"));
 
-    /// <summary>With <c>bootstrap</c>, the log begins as etcd's: with an entry for each founder. Else the founders are
-    /// known without it.</summary>
+    /// <summary>The state of an initial member. With <c>bootstrap</c>, its log starts with one entry per initial
+    /// member, as in etcd. Otherwise the membership is set directly.</summary>
     public static RestoredState Founder(Command command)
     {
         ConfState conf = Conf(command);
@@ -52,8 +52,8 @@ internal static class RaftWords
         };
     }
 
-    /// <summary>A log is written as the terms of its entries: <c>log=1,1,4</c>; <c>4c7</c> is one that adds node
-    /// 7.</summary>
+    /// <summary>A log is written as the terms of its entries: <c>log=1,1,4</c>. <c>4c7</c> is an entry in term 4 that
+    /// adds node 7.</summary>
     public static RestoredState Restored(Command command)
     {
         ulong first = command.Number("compacted", 0) + 1;

@@ -3,9 +3,9 @@ using Kv.Raft;
 
 namespace Kv.Node.Tests.Raft;
 
-/// <summary>A cluster to which anything happens at any moment, drawn from one seed: messages are lost, late, repeated
-/// and overtaken; links are cut; members crash between being told to write and having written, and forget
-/// what was not; the membership changes. What happens is one step at a time, in one thread.</summary>
+/// <summary>A single-threaded Raft cluster with random faults drawn from one seed. Messages are lost, delayed,
+/// duplicated and reordered. Links are cut, the membership changes, and members crash and lose their pending writes.
+/// </summary>
 internal sealed class RandomCluster
 {
     private const int FoundersMin = 3;
@@ -30,8 +30,8 @@ internal sealed class RandomCluster
         var conf = ConfState.OfVoters(Enumerable.Range(1, founders).Select(id => new NodeId((ulong)id)));
         Rules = new ClusterRules(_members);
 
-        // The founders begin with a log of which the first entry is gone. So whoever is added later needs a snapshot,
-        // which tells it who they are.
+        // The initial members start with their first entry already compacted. A member added later therefore gets a
+        // snapshot, from which it learns the initial membership.
         var first = new EntryId(1, 1);
         var founder = new RestoredState
         {
@@ -47,8 +47,8 @@ internal sealed class RandomCluster
         }
     }
 
-    /// <summary>Whether candidates ask for pre-votes. Without them and <see cref="ChecksQuorum"/> a node that does not
-    /// know that it was removed can unseat leaders for ever.</summary>
+    /// <summary>Whether PreVote is enabled. Without it and <see cref="ChecksQuorum"/>, a node that is unaware of its
+    /// removal can depose leaders indefinitely.</summary>
     public bool AsksFirst => _seed % 3 != 0;
 
     public bool ChecksQuorum => _seed % 5 != 0;
@@ -64,7 +64,8 @@ internal sealed class RandomCluster
     public Member? Leader => Members.Where(member => member.IsUp && member.Raft.Role == RaftRole.Leader)
         .MaxBy(member => member.Raft.Term);
 
-    /// <summary>One thing happens. <paramref name="trouble"/>, from 0 to 1, is how much of it is bad.</summary>
+    /// <summary>Runs one random step. <paramref name="trouble"/>, from 0 to 1, scales the probability of faults.
+    /// </summary>
     public void Step(double trouble)
     {
         Member member = Pick();
@@ -97,7 +98,7 @@ internal sealed class RandomCluster
             Rules.OnStep(member);
     }
 
-    /// <summary>All is well again, and stays so.</summary>
+    /// <summary>Restores all links and restarts all crashed members.</summary>
     public void Heal()
     {
         _cuts.Clear();
@@ -113,7 +114,7 @@ internal sealed class RandomCluster
         asked.Raft.TransferLeader(to);
     }
 
-    /// <summary>Asks a member for an index to read at; returns the question's number.</summary>
+    /// <summary>Starts a ReadIndex request on a member and returns its context.</summary>
     public ulong Read(Member member)
     {
         Rules.OnReadAsked(++_nextContext);
@@ -121,7 +122,7 @@ internal sealed class RandomCluster
         return _nextContext;
     }
 
-    /// <summary>Gives every member time to do all it has to, with a message from each to each.</summary>
+    /// <summary>Ticks every member, runs its pending work, and delivers the messages in flight.</summary>
     public void Round()
     {
         foreach (Member member in Members)
@@ -230,7 +231,7 @@ internal sealed class RandomCluster
                 ProposeChange(member);
                 break;
             case 5 when _random.Next(2) == 0:
-                member.Raft.ReportRefused(Pick().Id); // at times true
+                member.Raft.ReportRefused(Pick().Id); // the report is often wrong
                 break;
             default:
                 member.Raft.ReportUnreachable(Pick().Id);
@@ -260,7 +261,7 @@ internal sealed class RandomCluster
         member.Raft.ProposeConfChange(new ConfChangeV2((ConfChangeTransition)_random.Next(3), changes));
     }
 
-    /// <summary>Some of what the member has to do is done.</summary>
+    /// <summary>Runs a random part of the member's pending work.</summary>
     private void Work(Member member)
     {
         if (!member.IsUp)
@@ -331,7 +332,7 @@ internal sealed class RandomCluster
     {
         Message message = _inFlight[position];
         if (_random.NextDouble() >= 0.05 * trouble)
-            _inFlight.RemoveAt(position); // else it comes again
+            _inFlight.RemoveAt(position); // otherwise it is delivered twice
 
         Member to = _members[message.To];
         bool arrives = to.IsUp

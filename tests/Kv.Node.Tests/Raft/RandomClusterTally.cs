@@ -1,6 +1,6 @@
 namespace Kv.Node.Tests.Raft;
 
-/// <summary>How much of each kind happened, to see that a simulation is worth its name.</summary>
+/// <summary>Counts events in a random run, so that tests can check that it exercised each case.</summary>
 internal sealed class RandomClusterTally
 {
     public int Crashes { get; set; }

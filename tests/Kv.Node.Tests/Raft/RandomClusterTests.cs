@@ -9,8 +9,8 @@ public sealed class RandomClusterTests
     private const int RoundsMax = 600;
     private const int CalmRoundsMax = 10;
 
-    /// <summary>Whatever happens, <see cref="ClusterRules"/> and <see cref="QuorumWatch"/> hold at every step. And once
-    /// trouble ends, the cluster works: it agrees, answers reads, and hands over leadership when asked.</summary>
+    /// <summary><see cref="ClusterRules"/> and <see cref="QuorumWatch"/> must hold at every step. Once the faults stop,
+    /// the cluster must converge, serve reads and transfer leadership.</summary>
     [Theory]
     [Seeds(60)]
     public void A_cluster_in_trouble_keeps_its_promises_and_recovers(int seed)
@@ -25,8 +25,8 @@ public sealed class RandomClusterTests
         HandOver(cluster);
     }
 
-    /// <summary>Rules that nothing puts to the test hold easily: see that there were elections, losses, snapshots and
-    /// changes in number.</summary>
+    /// <summary>Checks that the runs include many elections, losses, snapshots and membership changes. Otherwise the
+    /// invariants would hold trivially.</summary>
     [Fact]
     public void Trouble_is_real_and_work_is_done_in_it()
     {
@@ -63,7 +63,7 @@ public sealed class RandomClusterTests
 
     private static void Trouble(RandomCluster cluster, int seed)
     {
-        // Much trouble in some runs, little in others: each finds what the other hides.
+        // Vary the fault rate, because high and low rates expose different bugs.
         double trouble = seed % 4 / 3.0;
         for (int step = 0; step < Steps; step++)
             cluster.Step(trouble);
@@ -84,7 +84,7 @@ public sealed class RandomClusterTests
         Assert.Fail($"The cluster does not recover:\n{string.Join('\n', cluster.Members)}");
     }
 
-    /// <summary>In calm no question gets lost.</summary>
+    /// <summary>Without faults, every read must be answered.</summary>
     private static void AnswerReads(RandomCluster cluster)
     {
         ConfState conf = cluster.Leader!.Raft.Conf;
@@ -104,7 +104,7 @@ public sealed class RandomClusterTests
         Assert.True(open.Count == 0, $"Reads of {string.Join(", ", open.Values)} are not answered.");
     }
 
-    /// <summary>In calm the one who is asked to lead does so, without a term in between.</summary>
+    /// <summary>Without faults, the transfer target must become leader in the very next term.</summary>
     private static void HandOver(RandomCluster cluster)
     {
         Member leader = cluster.Leader!;
@@ -112,7 +112,7 @@ public sealed class RandomClusterTests
         Member? heir = cluster.Members.FirstOrDefault(member =>
             member != leader && leader.Raft.Conf.Voters.Contains(member.Id));
         if (heir is null)
-            return; // the cluster has become one of one
+            return; // only one voter is left
 
         cluster.TransferLeader(leader, heir.Id);
         for (int round = 0; round < CalmRoundsMax && cluster.Leader != heir; round++)
@@ -122,7 +122,7 @@ public sealed class RandomClusterTests
             $"{heir} was to lead:\n{string.Join('\n', cluster.Members)}");
     }
 
-    /// <summary>Whether the last proposal is applied by all who are in the cluster.</summary>
+    /// <summary>Whether all current members have applied the last proposal.</summary>
     private static bool HasSettled(RandomCluster cluster, Member leader)
     {
         ConfState conf = leader.Raft.Conf;

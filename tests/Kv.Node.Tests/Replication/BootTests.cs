@@ -8,7 +8,7 @@ using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>Which directory is that of a member, of what kind, and of none.</summary>
+/// <summary>Tests how a member starts from new, existing and incomplete data directories.</summary>
 public sealed class BootTests
 {
     private static readonly MemberFiles Files = SteppedMember.Files;
@@ -24,7 +24,7 @@ public sealed class BootTests
         Assert.All(cluster.Members, member => Assert.False(member.View.IsLeader));
     }
 
-    /// <summary>Whatever was cut short: it is begun anew, and nobody was promised anything.</summary>
+    /// <summary>An interrupted first start can simply start over, because nothing was acknowledged yet.</summary>
     [Theory]
     [Seeds(4)]
     public void A_first_start_may_be_cut_short_anywhere(int seed)
@@ -42,7 +42,7 @@ public sealed class BootTests
                 }
                 catch (Exception end) when (disk.IsOff && end is (SimulatedCrashException or IOException))
                 {
-                    // As intended.
+                    // The expected crash.
                 }
 
                 disk.Crash();
@@ -80,7 +80,7 @@ public sealed class BootTests
         Assert.Equal("1", again.Get("a"));
     }
 
-    /// <summary>etcdutl leaves it as it was in the cluster that the snapshot is of.</summary>
+    /// <summary>etcdutl's restore leaves the source cluster's ConfState in the page file.</summary>
     [Fact]
     public void A_membership_in_the_page_file_that_is_of_another_cluster_counts_for_nothing()
     {
@@ -106,8 +106,8 @@ public sealed class BootTests
         using (SteppedMember member = Start(disk, founders: 1))
             member.Commit();
         Touch(disk, "tmp123");
-        Touch(disk, "0000000000000001.snap.db"); // long passed
-        Touch(disk, "00000000000000ff.snap.db"); // its snapshot never got into the log
+        Touch(disk, "0000000000000001.snap.db"); // obsolete
+        Touch(disk, "00000000000000ff.snap.db"); // never recorded in the WAL
         Start(disk, founders: 1).Dispose();
         IReadOnlyList<string> names = disk.List(Files.Snapshots);
         Assert.DoesNotContain("tmp123", names);
@@ -115,8 +115,8 @@ public sealed class BootTests
         Assert.DoesNotContain("00000000000000ff.snap.db", names);
     }
 
-    /// <summary>One that joins has nothing until its first snapshot is whole. If it is killed before that, and again,
-    /// what it had of them must not fill the disk.</summary>
+    /// <summary>A joining member has no data until its first snapshot is complete. If it is killed repeatedly before
+    /// that, partial snapshots must not fill the disk.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -137,8 +137,8 @@ public sealed class BootTests
         Assert.Equal(["db"], disk.List(Files.Snapshots));
     }
 
-    /// <summary>One of the leader's may be noted while one of the member's own is still on its way to the
-    /// log.</summary>
+    /// <summary>A snapshot from the leader can be recorded in the WAL before an older local snapshot that is still
+    /// being saved.</summary>
     [Fact]
     public void The_log_is_read_from_the_newest_snapshot_whatever_their_order()
     {

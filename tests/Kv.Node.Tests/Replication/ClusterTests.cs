@@ -4,7 +4,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>What several members do together, while all goes well and when one is missing.</summary>
+/// <summary>Tests replication in a cluster, both when it is healthy and when a member is down.</summary>
 public sealed class ClusterTests
 {
     [Fact]
@@ -20,7 +20,7 @@ public sealed class ClusterTests
         Assert.Equal(0, cluster.Network.SnapshotsSent);
     }
 
-    /// <summary>The entry comes back without the tag that led to who waits for it.</summary>
+    /// <summary>The entry returns from the leader without the local tag that links it to the waiting call.</summary>
     [Fact]
     public void A_write_through_a_follower_is_answered_there()
     {
@@ -72,7 +72,7 @@ public sealed class ClusterTests
         cluster.Elect();
         for (int change = 0; change < Changes; change++)
         {
-            // The third is not asked for its vote: of the next term and its leader it learns at once.
+            // The third member gets no vote request, so it learns of the new term and the new leader at the same time.
             SteppedMember[] followers = [.. cluster.Followers];
             (SteppedMember heir, SteppedMember third) = (followers[0], followers[1]);
             cluster.Network.Cut(heir.Id, third.Id);
@@ -107,7 +107,7 @@ public sealed class ClusterTests
         }
     }
 
-    /// <summary>Rounds that no leader answered in time are given up, also those that never began.</summary>
+    /// <summary>If no leader responds, read rounds must time out, including those that never started.</summary>
     [Fact]
     public void Reads_are_answered_again_after_a_majority_was_away_for_longer_than_they_wait()
     {
@@ -129,7 +129,7 @@ public sealed class ClusterTests
         Assert.Equal(ReadOutcome.Confirmed, Outcome(again));
     }
 
-    /// <summary>What is confirmed is only read once it is applied here, whoever is slow.</summary>
+    /// <summary>A confirmed read must still wait until this member has applied the read index.</summary>
     [Fact]
     public void A_read_waits_for_what_was_committed_when_it_was_asked_for()
     {
@@ -141,7 +141,7 @@ public sealed class ClusterTests
         cluster.Settle();
         Assert.True(put.IsWaiting);
 
-        // The other follower alone makes a majority.
+        // The leader and the other follower form a majority.
         cluster.Network.Cut(leader.Id, follower.Id);
         cluster.Network.Held.Clear();
         cluster.Settle();
@@ -160,7 +160,8 @@ public sealed class ClusterTests
         Assert.Equal("new", follower.Get("key"));
     }
 
-    /// <summary>An etcd of 3.6 or older that leads knows a round by its number alone, whoever asks.</summary>
+    /// <summary>Reads that arrive during a round must not wait for a tick. The next test checks that round numbers are
+    /// unique across members, because an etcd 3.6 or older leader identifies a round only by its number.</summary>
     [Fact]
     public void Who_asks_while_a_round_of_reading_is_under_way_waits_for_messages_only()
     {
@@ -169,7 +170,7 @@ public sealed class ClusterTests
         foreach (SteppedMember member in cluster.Members)
         {
             ReadBatch[] reads = [member.BeginRead(), member.BeginRead(), member.BeginRead()];
-            cluster.Settle(); // and no tick
+            cluster.Settle(); // no time passes
             Assert.All(reads, read => Assert.Equal(ReadOutcome.Confirmed, Outcome(read)));
         }
     }
@@ -220,7 +221,7 @@ public sealed class ClusterTests
         Assert.Equal("2", cluster[killed].Get("a"));
     }
 
-    /// <summary>As in etcd, a request waits for a leader for as long as it waits for its outcome.</summary>
+    /// <summary>As in etcd, a request waits for a leader until its normal timeout.</summary>
     [Fact]
     public void A_write_without_a_leader_is_done_by_the_next_one()
     {
@@ -263,7 +264,7 @@ public sealed class ClusterTests
         SteppedMember leader = cluster.Elect();
         SteppedMember follower = cluster.Followers.First();
 
-        // The message is lost, and nothing else is wrong that anybody could know of.
+        // The proposal is lost silently, with no other sign of failure.
         cluster.Network.Held.Add(MessageType.Propose);
         PendingPut lost = follower.BeginPut("a", "x");
         cluster.Tick(71);
@@ -293,20 +294,21 @@ public sealed class ClusterTests
         cluster.Network.Held.Add(MessageType.Propose);
         PendingPut put = follower.BeginPut("a", "x");
         cluster.Settle();
-        cluster.Kill(leader.Id.Value); // and with it the message
+        cluster.Kill(leader.Id.Value); // the proposal is lost too
         cluster.Network.Held.Clear();
         cluster.Settle();
         cluster.Elect();
         Assert.True(put.IsWaiting);
 
-        // It need not wait for all of its time: what comes now comes from the next leader.
+        // The put fails before its full timeout: once the new leader has committed, the lost entry can no longer
+        // appear.
         cluster.Tick(11);
         Assert.False(put.IsWaiting);
         Assert.Equal(KvError.TimeoutDueToLeaderFailure, put.Outcome());
     }
 
-    /// <summary>What the former leader had sent to others before it was gone is done by the next one, and answered
-    /// so.</summary>
+    /// <summary>Entries that the old leader replicated before it died are committed by the new leader, and their calls
+    /// succeed.</summary>
     [Fact]
     public void A_write_that_the_former_leader_passed_on_is_done()
     {
@@ -323,8 +325,8 @@ public sealed class ClusterTests
         Assert.Equal([2L, 3L], puts.Select(put => put.Revision()).Order());
     }
 
-    /// <summary>Not before the next leader has committed: until then what was given to the former one may still
-    /// come.</summary>
+    /// <summary>The write must not fail early until the new leader has committed, because until then its entry may
+    /// still appear.</summary>
     [Fact]
     public void A_write_that_may_still_come_waits_for_all_of_its_time()
     {
@@ -361,7 +363,7 @@ public sealed class ClusterTests
         foreach (SteppedMember follower in cluster.Followers)
             cluster.Network.Cut(leader.Id, follower.Id);
 
-        // It steps down within an election timeout, after which the write has nobody to be proposed to.
+        // The leader steps down within an election timeout, which leaves the write without a leader.
         PendingPut put = leader.BeginPut("a", "x");
         cluster.Until(() => !put.IsWaiting, "the write ends");
         Assert.NotEqual(KvError.None, put.Outcome());

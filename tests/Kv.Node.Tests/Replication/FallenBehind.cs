@@ -3,11 +3,11 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>A cluster one of whose followers is cut off, alive, and misses more than the others' logs go back. Once
-/// healed it can only be brought up by a snapshot.</summary>
+/// <summary>A cluster with a partitioned follower that misses entries which the others then compact. It can catch up
+/// only through a snapshot.</summary>
 internal sealed class FallenBehind : IDisposable
 {
-    // A member of these tests shortens its log after 20 entries and keeps 5 of those.
+    // In these tests, a member compacts its log every 20 entries and keeps the last 5.
     private const int MissedPuts = 60;
 
     public FallenBehind(int seed = 1)
@@ -25,22 +25,22 @@ internal sealed class FallenBehind : IDisposable
 
     public ulong Id { get; }
 
-    /// <summary>The follower, in the life that it is in.</summary>
+    /// <summary>The follower's current instance, which changes when it restarts.</summary>
     public SteppedMember Follower => Cluster[Id];
 
-    /// <summary>Lets the others go on without it.</summary>
+    /// <summary>Partitions the follower while the other members keep writing.</summary>
     public void Miss(Action<SteppedMember>? also = null)
     {
         foreach (SteppedMember other in Cluster.Members.Where(member => member.Id.Value != Id))
             Cluster.Network.Cut(other.Id, new NodeId(Id));
-        Cluster.Tick(25); // until it knows of no leader
+        Cluster.Tick(25); // until the follower has no leader
         Leader = Cluster.Members.Single(member => member.View.IsLeader);
         also?.Invoke(Leader);
         for (int put = 0; put < MissedPuts; put++)
             Cluster.Put(Leader, $"key{put % 15}", $"{put}");
     }
 
-    /// <summary>Lets it hear of the others again, until it is as far as they are.</summary>
+    /// <summary>Heals the partition and waits until the follower has caught up.</summary>
     public void CatchUp()
     {
         Cluster.Network.Heal();

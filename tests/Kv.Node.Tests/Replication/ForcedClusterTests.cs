@@ -4,7 +4,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>Most members are lost for good; one of the rest becomes a cluster of its own.</summary>
+/// <summary>Tests --force-new-cluster: after a majority is lost, one survivor becomes a one-member cluster.</summary>
 public sealed class ForcedClusterTests
 {
     [Fact]
@@ -17,7 +17,8 @@ public sealed class ForcedClusterTests
         cluster.AssertEqual();
         long revision = leader.Store.Kv.CurrentRevision;
 
-        // Had a follower taken it, it could have been acknowledged by now.
+        // The survivor cannot know whether a follower received this entry, in which case it might have been
+        // acknowledged.
         ulong survivor = leader.Id.Value;
         foreach (ulong lost in cluster.Followers.Select(member => member.Id.Value).ToList())
             cluster.Kill(lost);
@@ -32,7 +33,7 @@ public sealed class ForcedClusterTests
         Assert.Equal("x", alone.Get("key29"));
         Assert.Equal(revision + 2, cluster.Put(alone, "after", "x"));
 
-        // And it is so for good.
+        // The change survives a restart.
         cluster.Kill(survivor);
         alone = cluster.Start(survivor);
         AssertAlone(cluster, alone);
@@ -59,7 +60,8 @@ public sealed class ForcedClusterTests
         Assert.Equal("1", alone.Get("a"));
     }
 
-    /// <summary>It was told of a cluster, and lost before it heard of its own part in it.</summary>
+    /// <summary>The member joined, but the cluster was lost before the member received the entry that adds it.
+    /// </summary>
     [Fact]
     public void A_member_that_is_in_no_membership_adds_itself()
     {
@@ -88,7 +90,7 @@ public sealed class ForcedClusterTests
         Assert.Contains("was removed", refusal.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>It would be removed for good by what nobody may have agreed on.</summary>
+    /// <summary>Otherwise an entry that may never have been committed would remove the only survivor.</summary>
     [Fact]
     public void A_member_whose_removal_is_not_known_to_be_committed_gives_that_up()
     {

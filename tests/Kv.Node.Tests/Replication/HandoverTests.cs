@@ -4,13 +4,12 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>What clients of followers ask for while one member hands leadership over to another: it is done once, and
-/// soon.</summary>
+/// <summary>Writes sent to followers during a leadership transfer must be applied promptly and exactly once.</summary>
 public sealed class HandoverTests
 {
     private const int ElectionTicks = 10;
 
-    /// <summary>Without a tick, that is in the time that messages take.</summary>
+    /// <summary>The writes must complete through messages alone, without any tick.</summary>
     [Fact]
     public void Writes_through_followers_outlive_a_change_of_leaders_and_are_done_once()
     {
@@ -31,8 +30,7 @@ public sealed class HandoverTests
         Assert.Equal(revision + puts.Length, former.Store.Kv.CurrentRevision);
     }
 
-    /// <summary>At whatever moment they come: each number of steps lets the transfer get further before they
-    /// do.</summary>
+    /// <summary>Each iteration lets the transfer advance one step further before the writes arrive.</summary>
     [Fact]
     public void A_write_through_a_follower_may_come_at_any_moment_of_a_change_of_leaders()
     {
@@ -76,7 +74,8 @@ public sealed class HandoverTests
         Assert.True(leader.View.IsLeader);
     }
 
-    /// <summary>It is told that its outcome is not known, and really nobody does it later.</summary>
+    /// <summary>The client gets an error that leaves the outcome open, and the write must never be applied later.
+    /// </summary>
     [Fact]
     public void A_write_that_a_former_leader_holds_for_too_long_is_done_by_nobody()
     {
@@ -88,7 +87,7 @@ public sealed class HandoverTests
         PendingPut put = followers[1].BeginPut("a", "x");
         cluster.Settle();
 
-        // It votes, and hears nothing more.
+        // The old leader votes, but then hears nothing from the new leader.
         cluster.Network.Held.Add(MessageType.Append);
         cluster.Network.Held.Add(MessageType.Heartbeat);
         cluster.Network.Held.Remove(MessageType.TimeoutNow);

@@ -7,8 +7,9 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>Data directories of a cluster with a history: restored in place, grown by learners, members replaced. Their
-/// records of the membership contradict each other; the recorded answers of etcd say which is true.</summary>
+/// <summary>Tests data directories of long-lived etcd clusters, which went through in-place restores, learner
+/// promotions and member replacements. Their membership records contradict each other. etcd's recorded responses are
+/// the expected result.</summary>
 public sealed class HistoryTests
 {
     private static readonly RealDisk Disk = new();
@@ -45,7 +46,8 @@ public sealed class HistoryTests
             member.Commit();
         }
 
-        // etcd before 3.5.20 did not write promotions down; later ones had repaired these files already.
+        // etcd before 3.5.20 did not persist promotions in the page file. Later versions had already repaired these
+        // files.
         Assert.Equal(version == "3.5.16", repairs.Count > 0);
         Assert.Equal(version == "3.5.16", repairs.Contains("member fdabf05f0c18e2f5 (b) is a voter, not a learner"));
 
@@ -54,8 +56,8 @@ public sealed class HistoryTests
         Assert.Empty(again.Opened.Repairs);
     }
 
-    /// <summary>Without its <c>.snap</c> files a member has only the page file to say who is called what, but the log
-    /// still says who votes.</summary>
+    /// <summary>Without <c>.snap</c> files, member names come only from the page file, but the WAL still determines the
+    /// voters.</summary>
     [Theory]
     [MemberData(nameof(All))]
     public void Without_files_of_the_membership_a_member_still_knows_the_voters(string version, string name)
@@ -73,7 +75,7 @@ public sealed class HistoryTests
         Assert.All(member.Store.Members.Members, each => Assert.False(each.IsLearner));
     }
 
-    /// <summary>Its page files call two members learners that were promoted, and there are no <c>.snap</c> files
+    /// <summary>The fixture's page files list two promoted members as learners, and there are no <c>.snap</c> files
     /// yet.</summary>
     [Theory]
     [InlineData("a")]
@@ -90,7 +92,8 @@ public sealed class HistoryTests
         Assert.NotEmpty(member.Opened.Repairs);
     }
 
-    /// <summary>The first release kept its limit of learners in a flag, not in the entries.</summary>
+    /// <summary>The first kv-node release took the learner limit from a flag and did not store it in entries.
+    /// </summary>
     [Fact]
     public void Learners_that_the_first_release_accepted_stay_members()
     {
@@ -102,8 +105,8 @@ public sealed class HistoryTests
         Assert.Equal("v", member.Get("k"));
     }
 
-    /// <summary>A restore in place gives a member the id that it had as a founder, even if that id was removed
-    /// since.</summary>
+    /// <summary>An in-place restore gives a member its original bootstrap ID, even if the old cluster had removed that
+    /// ID.</summary>
     [Fact]
     public void A_member_is_not_removed_by_a_row_of_a_former_cluster()
     {

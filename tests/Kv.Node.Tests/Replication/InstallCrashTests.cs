@@ -2,13 +2,13 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>The power goes while a follower receives and installs a snapshot. Whatever the disk holds then, the
-/// follower starts, and is as the others are in the end.</summary>
+/// <summary>Cuts the power while a follower receives and installs a snapshot. The follower must always restart and
+/// converge with the other members.</summary>
 public sealed class InstallCrashTests
 {
     private const int ChangesMax = 500;
 
-    /// <summary>At each change of the disk in turn. The restart is cut short as well, now and then.</summary>
+    /// <summary>Crashes at each disk operation in turn. Sometimes the restart crashes too.</summary>
     [Theory]
     [Seeds(3)]
     public void A_crash_at_any_change_of_the_disk_is_made_up_for(int seed)
@@ -32,7 +32,7 @@ public sealed class InstallCrashTests
                 break;
         }
 
-        Assert.InRange(crashes, 10, ChangesMax - 2); // else there was nothing to be interrupted
+        Assert.InRange(crashes, 10, ChangesMax - 2); // the crashes must hit the install
     }
 
     private static void Restart(FallenBehind world, Random random)

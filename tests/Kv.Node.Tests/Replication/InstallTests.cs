@@ -13,7 +13,7 @@ using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>A follower is so far behind that the leader sends it the whole store.</summary>
+/// <summary>Tests a follower that is so far behind that the leader sends it a snapshot.</summary>
 public sealed class InstallTests
 {
     [Fact]
@@ -25,7 +25,7 @@ public sealed class InstallTests
         Assert.Equal(1, world.Cluster.Network.SnapshotsSent);
         world.Cluster.AssertEqual();
 
-        // And is a member as before: it applies, answers, and starts again.
+        // The follower then works normally: it applies entries, serves requests and restarts.
         world.Cluster.Put(world.Follower, "after", "x");
         world.Cluster.Kill(world.Id);
         world.Cluster.Put(world.Leader, "later", "y");
@@ -84,7 +84,7 @@ public sealed class InstallTests
         Assert.Equal("3.6.0", store.Members.Version);
         Assert.Equal(1, world.Follower.Tokens.DropAllCount);
 
-        // They go on from there, as the leader's do.
+        // The installed state must handle later entries just as the leader's does.
         world.Apply(new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = 6 } });
         Assert.Null(world.Follower.Get("leased"));
         world.Cluster.AssertEqual();
@@ -150,14 +150,14 @@ public sealed class InstallTests
         Assert.Equal(next + 1, last.CompactRevision);
     }
 
-    /// <summary>Nobody can tell what became of it: its entry may be part of what was sent.</summary>
+    /// <summary>The write's outcome is unknown, because its entry may be included in the snapshot.</summary>
     [Fact]
     public void A_write_that_waits_goes_on_waiting()
     {
         using var world = new FallenBehind();
         world.Cluster.Network.Held.Add(MessageType.Append);
         PendingPut put = world.Follower.BeginPut("through", "x");
-        world.Cluster.Settle(); // the leader has it
+        world.Cluster.Settle(); // the leader receives the proposal
         world.Miss(_ => world.Cluster.Network.Held.Clear());
         world.CatchUp();
         Assert.Equal("x", world.Follower.Get("through"));
@@ -230,7 +230,8 @@ public sealed class InstallTests
         Assert.Equal([4UL], world.Follower.Status.Conf.Learners.Select(learner => learner.Value));
     }
 
-    /// <summary>Its entries between the two are there twice: in the store that was sent, and in the log.</summary>
+    /// <summary>The page file is ahead of the index in the snapshot message. The entries in between arrive twice: in
+    /// the page file, and again through the log.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -252,7 +253,8 @@ public sealed class InstallTests
         Assert.Equal([4UL], world.Follower.Status.Conf.Learners.Select(learner => learner.Value));
     }
 
-    /// <summary>The entries between the two are not in its log yet when the power goes.</summary>
+    /// <summary>The page file is ahead of the index in the snapshot message, and the power fails before the entries in
+    /// between reach the WAL.</summary>
     [Fact]
     public void A_store_that_is_further_than_its_message_says_outlives_a_crash()
     {
@@ -295,8 +297,7 @@ public sealed class InstallTests
         Assert.False(snap.Document.IsEmpty);
     }
 
-    /// <summary>The page file would be missing when it is to be installed, which would be the end of the
-    /// member.</summary>
+    /// <summary>Otherwise the member would crash when it tried to install the missing page file.</summary>
     [Fact]
     public void A_snapshot_without_its_page_file_is_passed_over()
     {

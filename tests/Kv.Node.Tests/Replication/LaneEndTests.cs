@@ -4,15 +4,14 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>How the threads of a member end.</summary>
+/// <summary>Tests the shutdown of a member's threads.</summary>
 public sealed class LaneEndTests
 {
     private static readonly MemberFiles Files = SteppedMember.Files;
 
     private readonly List<string> _faults = [];
 
-    /// <summary>Such a log ends with the proof that all of it was synced, and keeps no room for a next
-    /// segment.</summary>
+    /// <summary>A cleanly closed WAL ends with a sync marker and has no preallocated next segment.</summary>
     [Fact]
     public void The_log_is_closed_in_good_order()
     {
@@ -46,8 +45,8 @@ public sealed class LaneEndTests
         Assert.Equal(["log"], _faults);
     }
 
-    /// <summary>A compaction goes from step to step, and by way of another lane: the end does not wait for all of them,
-    /// and none of them comes upon it.</summary>
+    /// <summary>Each compaction step posts the next one, possibly through another lane. Shutdown must not wait for the
+    /// whole chain, and posting to a stopped lane must not throw.</summary>
     [Fact]
     public void Work_that_begets_work_ends_with_its_lane()
     {

@@ -7,17 +7,18 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>What a member may do because it leads, and how that ends.</summary>
+/// <summary>Tests leader-only actions and what happens to them when leadership is lost.</summary>
 public sealed class LeadershipTests
 {
     private const long LeaseId = 5;
-    private const int TicksMax = 80; // more than a request waits
+    private const int TicksMax = 80; // longer than the request timeout
     private static readonly TimeSpan GoodFor = TimeSpan.FromSeconds(1);
 
     private static InternalRaftRequest Revocation =>
         new() { LeaseRevoke = new LeaseRevokeRequest { ID = LeaseId } };
 
-    /// <summary>It sits in its own log, and is gone with that; what it decides later is refused.</summary>
+    /// <summary>A deposed leader's proposal reaches only its own log and is later overwritten. Its later proposals are
+    /// rejected.</summary>
     [Fact]
     public void What_a_deposed_leader_decides_counts_nowhere()
     {
@@ -41,7 +42,7 @@ public sealed class LeadershipTests
         Assert.All(cluster.Members, member => Assert.True(member.Store.Leases.Exists(LeaseId)));
     }
 
-    /// <summary>Any other request would wait for the next leader.</summary>
+    /// <summary>A leader-only proposal fails, whereas an ordinary request would wait for the next leader.</summary>
     [Fact]
     public void What_a_leader_decides_is_not_kept_for_the_next_one()
     {
@@ -73,7 +74,7 @@ public sealed class LeadershipTests
         Assert.Equal(ReadOutcome.Confirmed, Prove(cluster, leader, proof));
         Assert.Equal(leader.View.Term, proof.ProvenTerm);
 
-        // What counts is when they were asked: they may have elected another since.
+        // The confirmation's age counts from the start of the round, because a new leader may have been elected since.
         ReadBatch slow = leader.BeginRead(isProofOnly: true);
         LeadershipProof.Round round = proof.Begin();
         time.Advance(GoodFor);
@@ -105,7 +106,7 @@ public sealed class LeadershipTests
         Assert.Equal(0UL, proof.ProvenTerm);
     }
 
-    /// <summary>A voter that has left may have acknowledged what is not applied here.</summary>
+    /// <summary>The removed voter may have acknowledged writes that this member has not applied yet.</summary>
     [Fact]
     public void Who_remains_of_two_voters_asks_nobody_once_all_is_applied_that_was_committed_by_both()
     {
@@ -121,7 +122,7 @@ public sealed class LeadershipTests
         Assert.True(view.ReadsLocally);
     }
 
-    /// <summary>Else a long lease would get all its time again with each leader, and never end.</summary>
+    /// <summary>Otherwise every leader change would reset a long lease's TTL, and it might never expire.</summary>
     [Fact]
     public void A_new_leader_goes_on_with_what_remained_of_a_long_lease_also_after_a_restart()
     {
@@ -179,7 +180,7 @@ public sealed class LeadershipTests
             cluster.Network.Cut(member.Id, other.Id);
     }
 
-    // Null if nobody answered.
+    // Returns null if the round did not complete.
     private static ReadOutcome? Prove(SteppedCluster cluster, SteppedMember member, LeadershipProof proof)
     {
         LeadershipProof.Round round = proof.Begin();
@@ -199,7 +200,7 @@ public sealed class LeadershipTests
         return answered.Result;
     }
 
-    // In term 2, with six entries committed.
+    // Creates a node in term 2 with six committed entries.
     private static RaftNode NodeOf(params NodeId[] voters) => new(
         new RaftOptions { Id = voters[0], Random = new Random(1) },
         new RestoredState

@@ -2,14 +2,14 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>How much of the log a member keeps in memory.</summary>
+/// <summary>Tests how much of the log a member keeps in memory.</summary>
 public sealed class LogMemoryTests
 {
     [Fact]
     public void Of_large_entries_fewer_are_kept()
     {
         const int LogBytesMax = 10_000;
-        const int EntryBytes = 3000; // so that those kept by number would be too many
+        const int EntryBytes = 3000; // the byte limit applies before the count limit
 
         using var disk = new SimulatedDisk(new Random(1));
         MemberSetup setup = MemberSetup.Lone with { SnapshotEntries = 1_000_000, LogBytesMax = LogBytesMax };

@@ -2,14 +2,14 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>What a client was told must be there after any crash, however the disk takes it.</summary>
+/// <summary>Acknowledged writes must survive any crash.</summary>
 public sealed class MemberCrashTests
 {
     private const int Puts = 60;
 
-    /// <summary>The power goes at a random change of the disk, with unsynced sectors lost, kept or torn as chance has
-    /// it, again and again: each time the member starts, has every acknowledged put, and goes on with the next
-    /// revision.</summary>
+    /// <summary>Repeatedly cuts the power at a random disk operation, with unsynced sectors randomly lost, kept or
+    /// torn. Each time, the member must restart with every acknowledged put and continue at the next revision.
+    /// </summary>
     [Theory]
     [Seeds(40)]
     public void What_was_acknowledged_survives_every_crash(int seed)
@@ -32,7 +32,8 @@ public sealed class MemberCrashTests
         }
     }
 
-    /// <summary>The test above would prove nothing if no crash ever fell into the work.</summary>
+    /// <summary>Checks that crashes actually interrupt the workload. Otherwise the test above would prove nothing.
+    /// </summary>
     [Fact]
     public void Crashes_do_fall_into_the_work()
     {
@@ -49,7 +50,7 @@ public sealed class MemberCrashTests
         Assert.True(crashed >= 3, $"Only {crashed} of 10 lives were cut short in the middle.");
     }
 
-    // Returns whether the power went.
+    // Runs the member once and returns whether it crashed.
     private static bool Live(
         SimulatedDisk disk, Random random, Dictionary<string, (string Value, long Revision)> acknowledged, int life)
     {
@@ -79,7 +80,7 @@ public sealed class MemberCrashTests
         }
         catch (Exception end) when (disk.IsOff && end is (SimulatedCrashException or IOException))
         {
-            // The last put may be there or not: nobody was told.
+            // The last put was not acknowledged, so it may or may not have been applied.
             acknowledged.Remove(pending);
             return true;
         }

@@ -3,8 +3,8 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>How a member starts.</summary>
-/// <param name="Founders">Whom the cluster begins with; none if the member joins one that is there.</param>
+/// <summary>The startup settings of a test member.</summary>
+/// <param name="Founders">The initial cluster members; empty if this member joins an existing cluster.</param>
 internal sealed record MemberSetup(ulong Id, IReadOnlyList<ClusterMember> Founders)
 {
     public const ulong ClusterId = 7;
@@ -13,17 +13,16 @@ internal sealed record MemberSetup(ulong Id, IReadOnlyList<ClusterMember> Founde
 
     public ulong SnapshotEntries { get; init; } = 20;
 
-    /// <summary>How many bytes of entries there may be between two snapshots, and how many are kept from before
-    /// one.</summary>
+    /// <summary>The byte limit on entries between two snapshots, and on entries kept from before a snapshot.</summary>
     public long LogBytesMax { get; init; } = 1024 * 1024;
 
-    /// <summary>Which life of the member this is: no two give the same numbers to requests.</summary>
+    /// <summary>A number that differs for each start of the member, so that request IDs are never reused.</summary>
     public int Life { get; init; }
 
-    /// <summary>Whether the others are given up for lost.</summary>
+    /// <summary>Whether to start as with --force-new-cluster.</summary>
     public bool IsForced { get; init; }
 
-    /// <summary>A member that is alone.</summary>
+    /// <summary>The setup of a one-member cluster.</summary>
     public static MemberSetup Lone { get; } = new(9, [Member(9)]);
 
     public static ClusterMember Member(ulong id) =>

@@ -3,12 +3,12 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>Members come and go while the cluster works.</summary>
+/// <summary>Tests adding and removing members in a running cluster.</summary>
 public sealed class MembershipTests
 {
     private const ulong Joining = 4;
 
-    /// <summary>Its log is empty; the leader's goes back to the beginning.</summary>
+    /// <summary>The learner starts with an empty log, and the leader still has all entries.</summary>
     [Fact]
     public void A_learner_joins_by_the_log_and_is_promoted_and_removed()
     {
@@ -101,7 +101,7 @@ public sealed class MembershipTests
         Assert.Equal(4, cluster.Leader.Status.Conf.Voters.Count);
         Assert.Equal(KvError.MemberNotLearner, cluster.Change(learner, ConfChangeType.AddNode, Joining, promotion));
 
-        // Its vote counts: with it, two of the founders can be missed in turn.
+        // The promoted member's vote counts, so the cluster keeps its quorum when an initial member is down.
         cluster.Kill(1);
         cluster.Elect();
         cluster.Put(cluster.Leader, "c", "x");

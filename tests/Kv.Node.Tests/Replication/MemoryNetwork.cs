@@ -4,8 +4,8 @@ using Kv.Storage;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>Carries messages between members in the order they were sent, one when it is asked to. What is cut is
-/// lost.</summary>
+/// <summary>An in-memory network that delivers messages in order, one per call. Messages on a cut link are dropped.
+/// </summary>
 internal sealed class MemoryNetwork
 {
     private readonly Queue<(Message Message, byte[]? Pages)> _onTheWay = new();
@@ -16,16 +16,18 @@ internal sealed class MemoryNetwork
 
     public int SnapshotsSent { get; private set; }
 
-    /// <summary>Messages of these kinds are kept instead of carried, until they are let go.</summary>
+    /// <summary>Messages of these types stay queued until the type is removed from the set.</summary>
     public HashSet<MessageType> Held { get; } = [];
 
-    /// <summary>Of these members it is said that there is no connection to them.</summary>
+    /// <summary>These members are reported as disconnected.</summary>
     public HashSet<NodeId> LooksDown { get; } = [];
 
-    /// <summary>What messages say of the snapshots they bring, instead of the truth.</summary>
+    /// <summary>Overrides the entry ID and membership in snapshot messages, so that they differ from the page file.
+    /// </summary>
     public Func<EntryId, (EntryId Id, ConfState Conf)>? Understate { get; set; }
 
-    /// <summary>Whether a page file does not say at which entry it was left, as those of etcd 3.4.</summary>
+    /// <summary>Trusts the snapshot message without inspecting the page file. This mimics etcd 3.4 page files, which do
+    /// not identify their last entry.</summary>
     public bool TakesAsTold { get; set; }
 
     public INetwork For(ulong id) => new Port(this, new NodeId(id));
@@ -42,7 +44,7 @@ internal sealed class MemoryNetwork
 
     public void Heal() => _cuts.Clear();
 
-    /// <summary>Carries what is next; false if there is nothing that may go.</summary>
+    /// <summary>Delivers the next message. Returns false if no message can be delivered.</summary>
     public bool Deliver()
     {
         for (int left = _onTheWay.Count; left > 0; left--)
@@ -85,7 +87,7 @@ internal sealed class MemoryNetwork
             from.Member.Inbox.Post(ReplicaEvent.Unreachable(message.To));
     }
 
-    // As a receiver of snapshots does it: the file has its name only when it is whole.
+    // Like the real receiver, gives the file its final name only when it is complete.
     private void Receive(Message message, byte[] pages, (SteppedMember Member, IDisk Disk) to)
     {
         ulong index = message.Snapshot!.Id.Index;

@@ -2,7 +2,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>Nobody has a token; counts how often all were taken.</summary>
+/// <summary>A token store stub that only counts DropAll calls.</summary>
 internal sealed class NoTokens : ITokens
 {
     public int DropAllCount { get; private set; }

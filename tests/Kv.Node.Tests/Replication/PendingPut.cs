@@ -7,10 +7,11 @@ namespace Kv.Node.Tests.Replication;
 /// <summary>A put that a client waits for.</summary>
 internal sealed class PendingPut(Proposer proposer, Proposal proposal, Task<KvError> outcome)
 {
-    // An answer is told by a thread of the pool.
+    // The result is delivered asynchronously on a pool thread.
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
 
-    /// <summary>Nobody has ended it yet. An answer that is on its way counts as one.</summary>
+    /// <summary>Whether the outcome is still undecided. This becomes false even before the result is delivered.
+    /// </summary>
     public bool IsWaiting => proposal.IsWaiting(proposal.Round);
 
     public KvError Outcome() => outcome.WaitAsync(Deadline).GetAwaiter().GetResult();

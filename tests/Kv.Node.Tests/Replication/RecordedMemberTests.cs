@@ -10,17 +10,18 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>Whole directories of real etcd members, lone ones and of clusters: their logs, applied by ours, must make
-/// what etcd made of them.</summary>
+/// <summary>Tests data directories of real etcd members, standalone and clustered. Applying their WALs must produce the
+/// same state as in etcd.</summary>
 public sealed class RecordedMemberTests
 {
     private static readonly RealDisk Disk = new();
     private static readonly LogOptions Options = new();
 
-    /// <summary>Lone members and the three of each cluster, all with the answers of the etcd that wrote them.</summary>
+    /// <summary>All fixtures: standalone members and the three members of each cluster, each with etcd's recorded
+    /// responses.</summary>
     public static TheoryData<string> All => [.. Archives(static _ => true)];
 
-    /// <summary>The log of the third begins with a snapshot that its leader sent.</summary>
+    /// <summary>Excludes the member whose log starts with a snapshot from the leader.</summary>
     public static TheoryData<string> WithWholeLog =>
         [.. Archives(static archive => archive != "3.7.1-clustersnap-m3")];
 
@@ -45,8 +46,8 @@ public sealed class RecordedMemberTests
         Check(recorded, member, archive);
     }
 
-    /// <summary>The page file is taken away and the log applied from its first entry on. What comes out must be what
-    /// etcd had, to the byte: Maintenance.Hash covers all buckets.</summary>
+    /// <summary>Deletes the page file and replays the whole WAL. The result must match etcd's store byte for byte, as
+    /// checked by Maintenance.Hash over all buckets.</summary>
     [Theory]
     [MemberData(nameof(WithWholeLog))]
     public void A_log_of_etcd_applied_from_its_beginning_makes_the_same_store(string archive)
@@ -59,8 +60,8 @@ public sealed class RecordedMemberTests
         Check(recorded, member, archive);
     }
 
-    /// <summary>The page file ends anywhere in the log, as after a crash of a member that had not committed lately, and
-    /// is brought up: nothing is left out, and nothing applied twice.</summary>
+    /// <summary>The page file lags the WAL by a random amount, as after a crash. Recovery must apply each missing entry
+    /// exactly once.</summary>
     [Theory]
     [Seeds(8)]
     public void A_page_file_of_any_age_is_brought_up_from_the_log(int seed)
@@ -87,7 +88,7 @@ public sealed class RecordedMemberTests
         Check(recorded, member, Archive);
     }
 
-    /// <summary>It logged the password itself; the members of today store nothing but its hash.</summary>
+    /// <summary>etcd 3.4 wrote plaintext passwords to the WAL. Only the hash may be stored.</summary>
     [Fact]
     public void A_password_in_a_log_of_etcd_3_4_is_hashed()
     {
@@ -111,8 +112,8 @@ public sealed class RecordedMemberTests
         Assert.Equal(hashes[0], hashes[2]);
     }
 
-    /// <summary>Else the tests above would show nothing about the requests that etcd 3.5 writes in the way of its
-    /// former store.</summary>
+    /// <summary>Checks that the fixtures contain v2 store requests. Otherwise the tests above would not cover them.
+    /// </summary>
     [Theory]
     [InlineData("3.4.23-clean", 3)]
     [InlineData("3.5.30-cluster-m1", 4)]
@@ -143,7 +144,7 @@ public sealed class RecordedMemberTests
         Assert.Equal(archive[..3] + ".0", member.Store.Members.Version);
         Assert.All(recorded.Removed, id => Assert.True(member.Store.Members.IsRemoved(id), $"{id:x}"));
         member.Commit();
-        if (!archive.StartsWith("3.4", StringComparison.Ordinal)) // it deletes one row more in a compaction
+        if (!archive.StartsWith("3.4", StringComparison.Ordinal)) // 3.4 compacts one more row
             recorded.CheckHash(member.Store.Backend);
     }
 

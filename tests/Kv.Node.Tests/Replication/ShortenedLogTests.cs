@@ -7,7 +7,7 @@ using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>A log of which only the newest snapshot and what follows it is left.</summary>
+/// <summary>Tests a WAL that has been purged up to its newest snapshot.</summary>
 public sealed class ShortenedLogTests
 {
     private const ulong Term = 1;
@@ -17,9 +17,9 @@ public sealed class ShortenedLogTests
 
     private static readonly MemberFiles Files = SteppedMember.Files;
 
-    /// <summary>The commit index is written without a sync of its own, so it lags behind what is applied; a reader
-    /// passes over snapshots that are beyond it. A member that had given up all before such a snapshot could not be
-    /// started again: the simulator found it.</summary>
+    /// <summary>A regression test for a bug that the simulator found. The commit index on disk can lag the applied
+    /// index, because it is not synced separately, and the reader ignores snapshots beyond it. A member that had purged
+    /// its WAL up to such a snapshot could not restart.</summary>
     [Theory]
     [Seeds(10)]
     public void A_log_cut_down_to_a_snapshot_that_is_ahead_of_the_commit_index_is_opened_after_a_crash(int seed)

@@ -1,9 +1,9 @@
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>A follower that misses more than the log keeps for everybody, and was heard of a moment ago.</summary>
+/// <summary>Tests a recently active follower that lags by more entries than the leader normally retains.</summary>
 public sealed class SlowMemberTests
 {
-    // The leader notes a snapshot every 20 entries, and keeps 5 from before it.
+    // The leader takes a snapshot every 20 entries and keeps the 5 entries before it.
     private const int MissedPuts = 60;
 
     [Fact]

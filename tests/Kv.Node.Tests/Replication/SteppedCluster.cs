@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>A few members on simulated disks, in one thread. Time passes only when the test says so, and in between
-/// everything happens that can.</summary>
+/// <summary>A single-threaded cluster on simulated disks. Time advances only when the test ticks, and all pending work
+/// runs between ticks.</summary>
 internal sealed class SteppedCluster : IDisposable
 {
     private const int StepsMax = 100_000;
@@ -32,7 +32,7 @@ internal sealed class SteppedCluster : IDisposable
 
     public SteppedMember this[ulong id] => _members[id];
 
-    /// <summary>The member that leads; there must be one.</summary>
+    /// <summary>The current leader. Throws if there is none.</summary>
     public SteppedMember Leader => Members.First(member => member.View.IsLeader && member.View.Leader == member.Id
         && Members.All(other => other.View.Term <= member.View.Term));
 
@@ -45,7 +45,7 @@ internal sealed class SteppedCluster : IDisposable
         return disk;
     }
 
-    /// <summary>Starts a member: a founder, one that was there before, or a new one that joins.</summary>
+    /// <summary>Starts an initial member, restarts an existing one, or starts one that joins.</summary>
     public SteppedMember Start(ulong id, bool isForced = false)
     {
         bool isFounder = _founders.Any(founder => founder.Id == id);
@@ -61,7 +61,7 @@ internal sealed class SteppedCluster : IDisposable
         return member;
     }
 
-    /// <summary>The member's power goes: what was not synced may be lost.</summary>
+    /// <summary>Simulates a power failure on the member. Unsynced data may be lost.</summary>
     public void Kill(ulong id)
     {
         Network.Disconnect(new NodeId(id));
@@ -70,7 +70,7 @@ internal sealed class SteppedCluster : IDisposable
         Disk(id).Crash();
     }
 
-    /// <summary>Lets everything happen that does not need time to pass.</summary>
+    /// <summary>Runs all pending work without advancing time.</summary>
     public void Settle()
     {
         for (int step = 0; step < StepsMax; step++)
@@ -96,7 +96,7 @@ internal sealed class SteppedCluster : IDisposable
         }
     }
 
-    /// <summary>Lets time pass until it is so.</summary>
+    /// <summary>Ticks until the condition holds.</summary>
     public void Until(Func<bool> isSo, string what)
     {
         Settle();
@@ -107,7 +107,7 @@ internal sealed class SteppedCluster : IDisposable
         }
     }
 
-    /// <summary>Lets time pass until somebody leads, and all know it.</summary>
+    /// <summary>Ticks until all members agree on a leader.</summary>
     public SteppedMember Elect()
     {
         Until(
@@ -116,7 +116,7 @@ internal sealed class SteppedCluster : IDisposable
         return Leader;
     }
 
-    /// <summary>Changes the membership through a member, and returns what became of it.</summary>
+    /// <summary>Proposes a membership change through a member and returns the result.</summary>
     public KvError Change(SteppedMember through, ConfChangeType type, ulong member, byte[] context)
     {
         ConfProposal change = through.BeginChange(type, member, context);
@@ -132,7 +132,7 @@ internal sealed class SteppedCluster : IDisposable
         return put.Revision();
     }
 
-    /// <summary>Lets time pass until all have applied the same, and holds their stores against each other.</summary>
+    /// <summary>Ticks until all members have the same applied index, then compares their stores.</summary>
     public void AssertEqual()
     {
         Until(

@@ -11,8 +11,8 @@ using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>A whole member, from log to store, in the thread of the test: what it is told it does before the call
-/// returns, unless the disk fails in between.</summary>
+/// <summary>A complete member, from WAL to store, that runs synchronously on the test thread. A simulated disk failure
+/// can interrupt any call.</summary>
 internal sealed class SteppedMember : IDisposable
 {
     public static readonly MemberFiles Files = new("/m.etcd");
@@ -76,18 +76,18 @@ internal sealed class SteppedMember : IDisposable
 
     public ReplicaView View => _replica.View;
 
-    /// <summary>What others could see in the middle of each turn that wrote something.</summary>
+    /// <summary>The state visible to other threads during each WAL write.</summary>
     public List<TermView> SeenWhileWriting { get; } = [];
 
-    /// <summary>What the files said when they were opened.</summary>
+    /// <summary>The state recovered from the files at startup.</summary>
     public OpenedLog Opened { get; }
 
     public int RemovedCount { get; private set; }
 
-    /// <summary>What the entries take that are kept in memory.</summary>
+    /// <summary>The size of the log entries held in memory.</summary>
     public long LogBytes => _raft.LogBytes;
 
-    /// <summary>What <see cref="RaftNode.Status"/> says now.</summary>
+    /// <summary>The current <see cref="RaftNode.Status"/>.</summary>
     public RaftStatus Status
     {
         get
@@ -100,7 +100,7 @@ internal sealed class SteppedMember : IDisposable
         }
     }
 
-    /// <summary>Starts a member on what the disk holds; makes a new one if that is nothing.</summary>
+    /// <summary>Starts a member from the data on the disk, or creates a new member if there is none.</summary>
     public static SteppedMember Start(IDisk disk, MemberSetup? setup = null)
     {
         setup ??= MemberSetup.Lone;
@@ -122,8 +122,8 @@ internal sealed class SteppedMember : IDisposable
         return new SteppedMember(disk, Files, setup, backend, opened);
     }
 
-    /// <summary>Opens the member whose files are there, and lets it apply what is known to be committed.</summary>
-    /// <param name="last">It knows of no later entry than this; of all, if null.</param>
+    /// <summary>Opens an existing member and applies its committed entries.</summary>
+    /// <param name="last">If set, entries after this index are ignored.</param>
     public static SteppedMember Open(
         IDisk disk, MemberFiles files, LogSummary summary, LogOptions options, ulong? last = null)
     {
@@ -157,7 +157,7 @@ internal sealed class SteppedMember : IDisposable
         return put.Revision();
     }
 
-    /// <summary>Asks for a put, and leaves it to others to get on with it.</summary>
+    /// <summary>Proposes a put without running the member.</summary>
     public PendingPut BeginPut(string key, string value, long lease = 0)
     {
         var request = new PutRequest
@@ -172,14 +172,14 @@ internal sealed class SteppedMember : IDisposable
         return new PendingPut(_proposer, proposal, _proposer.Propose(proposal, entry).AsTask());
     }
 
-    /// <summary>Asks for any other request.</summary>
+    /// <summary>Proposes any request without running the member.</summary>
     public Task<KvError> Begin(InternalRaftRequest request)
     {
         request.Header = new RequestHeader { ID = _proposer.NextId() };
         return _proposer.Propose(_proposer.Rent(), request.ToByteArray()).AsTask();
     }
 
-    /// <summary>Asks for what only the leader of that term may decide.</summary>
+    /// <summary>Proposes a request that is valid only if this member is the leader in the given term.</summary>
     public Task<KvError> Decide(InternalRaftRequest request, ulong term)
     {
         request.Header = new RequestHeader { ID = _proposer.NextId() };
@@ -200,7 +200,7 @@ internal sealed class SteppedMember : IDisposable
         return batch;
     }
 
-    /// <summary>Writes what is applied into the page file.</summary>
+    /// <summary>Commits the applied entries to the page file.</summary>
     public void Commit() => Store.Backend.ForceCommit();
 
     public string? Get(string key)
@@ -218,7 +218,7 @@ internal sealed class SteppedMember : IDisposable
 
     public void Tick() => Inbox.Post(ReplicaEvent.Tick);
 
-    /// <summary>Works off what waits; false if that was nothing.</summary>
+    /// <summary>Processes the queued events. Returns false if there were none.</summary>
     public bool Step()
     {
         ReadOnlySpan<ReplicaEvent> events = Inbox.Take(ref _events, TimeSpan.Zero);

@@ -3,7 +3,8 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>etcd commits a second learner without saying whether its limit allows one.</summary>
+/// <summary>etcd commits the entry for a second learner without recording whether its learner limit allows it.
+/// </summary>
 public sealed class SurplusLearnerTests : IDisposable
 {
     private readonly FallenBehind _world = new();

@@ -11,7 +11,7 @@ public sealed class TickScheduleTests
     {
         var ticks = new TickSchedule(start: 1000, Interval);
         int taken = 0;
-        for (long now = 1000; now < 3040; now += 37) // whoever looks is never in step
+        for (long now = 1000; now < 3040; now += 37) // polling is not aligned with the ticks
             taken += ticks.TryTake(now) ? 1 : 0;
         Assert.Equal(20, taken);
     }

@@ -4,7 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
 
-/// <summary>How many requests may wait for the log.</summary>
+/// <summary>Tests the limit on pending proposals.</summary>
 public sealed class WriteBacklogTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
@@ -125,7 +125,7 @@ public sealed class WriteBacklogTests
         return error;
     }
 
-    // How many it took.
+    // Fills the backlog and returns how many requests it holds.
     private static long Fill(WriteBacklog backlog)
     {
         while (backlog.TryBegin())

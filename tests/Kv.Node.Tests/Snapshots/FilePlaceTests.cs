@@ -90,7 +90,7 @@ public sealed class FilePlaceTests : IDisposable
         string left = Path.Combine(Path.GetDirectoryName(File1)!, $".{Path.GetFileName(File1)}.deleted");
         File.Move(File1, left);
         await using (FileStream large = File.OpenWrite(left))
-            large.SetLength(9 << 20); // takes several steps
+            large.SetLength(9 << 20); // large enough to be deleted in several steps
 
         await place.DeleteAsync("me", CancellationToken.None);
 

@@ -6,14 +6,14 @@ using Kv.Grpc;
 
 namespace Kv.Node.Tests.Snapshots;
 
-/// <summary>A member that sends a given file as its snapshot, and says of itself what a test wants.</summary>
+/// <summary>A fake member that serves a given file as its snapshot and reports a configurable status.</summary>
 internal sealed class SnapshotServer : Maintenance.MaintenanceBase, IAsyncDisposable
 {
     private const int PieceBytes = 32 * 1024;
 
     private readonly GrpcServer _server = new(new GrpcServerOptions());
 
-    /// <summary>With the checksum at its end.</summary>
+    /// <summary>The snapshot, including its trailing checksum.</summary>
     public required byte[] File { get; set; }
 
     public StatusResponse Told { get; } = new()
@@ -26,7 +26,7 @@ internal sealed class SnapshotServer : Maintenance.MaintenanceBase, IAsyncDispos
 
     public HashKVResponse? HashAnswer { get; set; }
 
-    /// <summary>How many bytes are sent before the connection of the first so many snapshots breaks.</summary>
+    /// <summary>The first BreakCount transfers fail after this many bytes.</summary>
     public int BreaksAfter { get; set; } = int.MaxValue;
 
     public int BreakCount { get; set; }

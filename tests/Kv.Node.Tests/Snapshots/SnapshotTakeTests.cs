@@ -9,7 +9,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Snapshots;
 
-/// <summary>Of a snapshot that a real etcd made.</summary>
+/// <summary>Tests <c>snapshot take</c> with a snapshot made by real etcd.</summary>
 public sealed class SnapshotTakeTests : IAsyncLifetime
 {
     private const string Name = "3.5.30-snapshot.db";
@@ -57,7 +57,7 @@ public sealed class SnapshotTakeTests : IAsyncLifetime
         Assert.Equal(1, exit);
         Assert.Contains("belongs to me", error, StringComparison.Ordinal);
 
-        Delete("somebody-else"); // nothing is there that is his
+        Delete("somebody-else"); // another owner deletes nothing
         Assert.Equal(_member.File, File.ReadAllBytes(Target));
     }
 

@@ -4,7 +4,7 @@ using Kv.Server.Startup;
 
 namespace Kv.Node.Tests.Startup;
 
-/// <summary>How much calls may hold if no flag says so.</summary>
+/// <summary>Tests the default memory limits for calls.</summary>
 public sealed class MemorySharesTests
 {
     private const long Gibibyte = 1L << 30;

@@ -7,7 +7,7 @@ namespace Kv.Node.Tests.Store;
 
 public sealed class BackendTests
 {
-    /// <summary>What was put is found, wherever it is by now.</summary>
+    /// <summary>A read finds the latest value, whether it is still in a batch or already in the page file.</summary>
     [Theory]
     [Seeds(30)]
     public void Buckets_show_what_was_put_last(int seed)
@@ -63,13 +63,13 @@ public sealed class BackendTests
     [Fact]
     public void A_batch_is_committed_when_it_is_large()
     {
-        using var world = new StoreWorld(); // large is 100 operations there
+        using var world = new StoreWorld(); // its batch limit is 100 operations
         for (int number = 0; number < 100; number++)
             world.Put($"{number}");
         Assert.Equal(1, world.CommitLane.Count);
     }
 
-    /// <summary>While one is being written and one waits, the next only grows.</summary>
+    /// <summary>While one batch is being written and another is queued, the current batch keeps growing.</summary>
     [Fact]
     public void Batches_do_not_pile_up()
     {
@@ -82,8 +82,8 @@ public sealed class BackendTests
         Assert.Equal(2, world.CommitLane.Count);
     }
 
-    /// <summary>Whoever wants a commit, be it a client that asks for a hash, while one takes long: all of them share
-    /// the next. A place in a batch has no room for the number of one among hundreds.</summary>
+    /// <summary>Commit requests that arrive during a slow commit, for example from Hash calls, must share the next
+    /// commit. A row's location has too few bits to distinguish hundreds of pending batches.</summary>
     [Fact]
     public void Commits_that_are_wanted_do_not_pile_up_either()
     {
@@ -124,8 +124,8 @@ public sealed class BackendTests
         Assert.True(keys.TryGet(last, out _));
     }
 
-    /// <summary>The apply lane waits for the commit lane when too much is pending, and no longer than it
-    /// must.</summary>
+    /// <summary>The apply lane blocks while too much data is uncommitted, and resumes as soon as the commit lane
+    /// catches up.</summary>
     [Fact]
     public void Applying_waits_when_committing_is_far_behind()
     {
@@ -163,7 +163,7 @@ public sealed class BackendTests
         Assert.Equal(100UL, IndexInFile(backend));
     }
 
-    /// <summary>Our own view of the file would otherwise keep the pages that are to be given up.</summary>
+    /// <summary>The backend's own read transaction must not pin the pages that are being released.</summary>
     [Fact]
     public void The_file_gets_shorter_when_asked()
     {

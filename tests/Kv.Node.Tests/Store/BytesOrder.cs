@@ -1,6 +1,6 @@
 namespace Kv.Node.Tests.Store;
 
-/// <summary>The order of keys: by bytes, a shorter one before what it begins.</summary>
+/// <summary>Orders keys bytewise. A prefix sorts before any longer key.</summary>
 internal sealed class BytesOrder : IComparer<byte[]>
 {
     public int Compare(byte[]? left, byte[]? right) => left.AsSpan().SequenceCompareTo(right);

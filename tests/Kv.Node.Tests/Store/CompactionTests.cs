@@ -12,13 +12,13 @@ public sealed class CompactionTests
     public void Rows_that_nothing_shows_leave_the_page_file()
     {
         using var world = new StoreWorld();
-        world.Put("a", "1"); // 2
-        world.Put("b", "1"); // 3
-        world.Put("a", "2"); // 4
-        world.Apply(Some.Delete("b")); // 5
-        world.Put("c", "1"); // 6
-        world.Apply(Some.Delete("c")); // 7
-        world.Put("a", "3"); // 8
+        world.Put("a", "1"); // revision 2
+        world.Put("b", "1"); // revision 3
+        world.Put("a", "2"); // revision 4
+        world.Apply(Some.Delete("b")); // revision 5
+        world.Put("c", "1"); // revision 6
+        world.Apply(Some.Delete("c")); // revision 7
+        world.Put("a", "3"); // revision 8
         world.Apply(new CompactionRequest { Revision = 7 });
         world.Settle();
 
@@ -26,7 +26,7 @@ public sealed class CompactionTests
         Assert.Equal("7", Finished(world));
     }
 
-    /// <summary>The rows are not gone by themselves: before the decision is durable, none may be.</summary>
+    /// <summary>No row may be deleted until the compact revision has been committed to the page file.</summary>
     [Fact]
     public void Nothing_is_deleted_before_the_decision_is_durable()
     {
@@ -50,7 +50,7 @@ public sealed class CompactionTests
         for (int count = 0; count < 20; count++)
             world.Put("a", $"{count}");
         world.Apply(new CompactionRequest { Revision = 20 });
-        world.CommitLane.RunOne(); // the decision is durable, nothing is done
+        world.CommitLane.RunOne(); // the compaction is recorded but not started
         world.Restart();
 
         Assert.Equal(20, world.Store.CompactRevision);
@@ -72,7 +72,7 @@ public sealed class CompactionTests
         Assert.True(isFinished);
     }
 
-    /// <summary>Dead rows leave by the ten thousand, so that no commit becomes too large.</summary>
+    /// <summary>Compaction deletes 10,000 rows at a time, to keep commits small.</summary>
     [Fact]
     public void Many_dead_rows_leave_in_several_commits()
     {
@@ -126,7 +126,8 @@ public sealed class CompactionTests
         Assert.All(copied.Kvs, keyValue => Assert.Equal("old", keyValue.Value.ToStringUtf8()));
     }
 
-    /// <summary>A walk over the index is several visits to it. In between, a compaction must wait.</summary>
+    /// <summary>A read scans the index in several steps, and compaction must not change the index between them.
+    /// </summary>
     [Fact]
     public void The_index_forgets_nothing_while_a_read_goes_on_that_began_before()
     {
@@ -152,7 +153,7 @@ public sealed class CompactionTests
         KeySpace.EndRead(after);
     }
 
-    /// <summary>History is read from rows, of which a view that is held loses none.</summary>
+    /// <summary>History is read from a read transaction, which still sees rows that a compaction deletes.</summary>
     [Fact]
     public void A_look_into_the_past_goes_on_through_a_compaction()
     {

@@ -11,16 +11,16 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>The page file has no checksums, so a row may hold anything. Whoever reads one that cannot be what a member
-/// wrote must say which and how to proceed, and nothing else may come of it.</summary>
+/// <summary>The page file has no checksums, so a row can contain anything. Reading an invalid row must produce an error
+/// that names the row and the remedy, and have no other effect.</summary>
 public sealed class DamagedRowTests
 {
     private const string Member = """{"id":7,"peerURLs":["http://a:1"],"name":"a"}""";
 
-    // Field 1 of 9 bytes, of which two are there.
+    // Field 1 declares 9 bytes but has only two.
     private static readonly byte[] CutMessage = [0x0a, 0x09, 0x61, 0x61];
 
-    // The number of all bits but that of the sign.
+    // long.MaxValue as a varint.
     private static readonly byte[] Forever = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f];
 
     private static readonly StoreBucket[] SmallBuckets =
@@ -29,7 +29,7 @@ public sealed class DamagedRowTests
         StoreBucket.Cluster, StoreBucket.Auth, StoreBucket.AuthUsers, StoreBucket.AuthRoles,
     ];
 
-    /// <summary>Bucket, key, value, and what is said of it; null where the row is sound.</summary>
+    /// <summary>Bucket, key, value, and the expected error, which is null for a valid row.</summary>
     public static TheoryData<StoreBucket, byte[], byte[], string?> Rows => new()
     {
         { StoreBucket.Alarm, Alarm(), [], null },
@@ -118,8 +118,8 @@ public sealed class DamagedRowTests
         Assert.Contains("; remove this member from the cluster", damage.Finding, StringComparison.Ordinal);
     }
 
-    /// <summary>A bit is flipped, or the end cut off, in each row that a real etcd wrote: it is read as something else,
-    /// or told, and there is no third way.</summary>
+    /// <summary>Flips a bit in, or truncates, each row written by real etcd. The row must either still parse or be
+    /// reported as corrupt.</summary>
     [Theory]
     [Seeds(4)]
     public void No_damage_of_a_row_surprises_its_reader(int seed)
@@ -143,7 +143,7 @@ public sealed class DamagedRowTests
                 disk.Backend.Put(bucket, key, value);
             }
 
-            disk.Reopen(); // the rows are whole again; what piles up beside the file would have to be read each time
+            disk.Reopen(); // commit the restored rows, because pending changes slow down reads
         }
 
         Assert.True(told > 50, $"Only {told} of the damages were noticed.");
@@ -193,7 +193,7 @@ public sealed class DamagedRowTests
         _ = new AuthBook(backend);
         _ = ConfStates.AtApplied(NoLog(default), [], backend, applied: 0);
 
-        // As in a directory of etcd 3.4: a snapshot that does not say who was there.
+        // As in etcd 3.4 data, the snapshot record has no ConfState.
         _ = ConfStates.AtApplied(NoLog(new LogSnapshot(1, 1, null)), [], backend, applied: 1);
     }
 

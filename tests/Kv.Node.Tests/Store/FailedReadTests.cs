@@ -6,8 +6,8 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>Reads that come upon a damaged page, or for which there is no memory. Compactions wait for reads to end,
-/// and pages for views to be let go: a read that fails must see to both.</summary>
+/// <summary>Tests reads that hit a damaged page or run out of memory. A failed read must still unregister itself and
+/// release its view, or it would block compaction and pin pages.</summary>
 public sealed class FailedReadTests
 {
     private static readonly (string Name, Action<MvccStore> Read)[] Reads =
@@ -28,8 +28,8 @@ public sealed class FailedReadTests
     public void A_read_that_fails_keeps_nobody_waiting(string name)
     {
         using var world = new StoreWorld();
-        world.Put("a"); // 2
-        world.Put("b"); // 3
+        world.Put("a"); // revision 2
+        world.Put("b"); // revision 3
         world.Settle();
         var row = new PrunedRows(world.Backend.File, [(new Revision(2, 0), false)], Finished: null, static () => { });
         world.Backend.Prune(row);

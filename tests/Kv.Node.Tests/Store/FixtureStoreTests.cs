@@ -8,7 +8,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>Page files written by real etcd servers, against what those servers answered.</summary>
+/// <summary>Opens page files written by real etcd servers and compares them with those servers' recorded responses.
+/// </summary>
 public sealed class FixtureStoreTests
 {
     private static readonly string[] Versions = ["3.4.23", "3.5.30", "3.6.13", "3.7.1"];
@@ -58,7 +59,7 @@ public sealed class FixtureStoreTests
         Assert.Equal(expected.GetProperty("hashkv_when_taken").GetProperty("hash").GetUInt32(), hash.Hash);
     }
 
-    /// <summary>What we write to etcd's file leaves what was there as it is, also after a compaction and a
+    /// <summary>Writing to an etcd page file must preserve its existing data, including after a compaction and a
     /// restart.</summary>
     [Theory]
     [MemberData(nameof(Snapshots))]

@@ -6,8 +6,8 @@ namespace Kv.Node.Tests.Store;
 
 public sealed class KeyIndexTests
 {
-    /// <summary>Against generations searched from the front, through splits, merges and compactions, at any readable
-    /// revision.</summary>
+    /// <summary>Compares the index with a naive model at every readable revision, through node splits, merges and
+    /// compactions.</summary>
     [Theory]
     [Seeds(15)]
     public void Knows_what_the_model_knows(int seed)
@@ -32,7 +32,7 @@ public sealed class KeyIndexTests
     [Fact]
     public void Compaction_keeps_what_the_last_readable_revision_shows()
     {
-        // put 1, put 2, delete 3, put 4, delete 5: what is left after a compaction at each.
+        // The history is put 1, put 2, delete 3, put 4, delete 5. These revisions remain after each compaction.
         Assert.Equal("2 3 4 5", KnownAfterCompaction(2));
         Assert.Equal("3 4 5", KnownAfterCompaction(3));
         Assert.Equal("4 5", KnownAfterCompaction(4));
@@ -40,8 +40,8 @@ public sealed class KeyIndexTests
         Assert.Equal("", KnownAfterCompaction(6));
     }
 
-    /// <summary>A delete of all from a key on and a put behind it may share a request. etcd would drop the row of the
-    /// put here and fail to read it later.</summary>
+    /// <summary>One transaction can contain an open-ended range delete and a put inside that range. etcd's compaction
+    /// would drop the put's row and later fail to read it.</summary>
     [Fact]
     public void A_put_after_a_deletion_in_one_request_survives_a_compaction_at_it()
     {
@@ -60,7 +60,7 @@ public sealed class KeyIndexTests
     [Fact]
     public void A_million_keys_take_less_than_a_hundred_bytes_each_beyond_themselves()
     {
-        const int Count = 100_000; // a tenth, as the tree is the same
+        const int Count = 100_000; // a tenth is enough: the cost per key is the same
         var random = new Random(1);
         var index = new KeyIndex();
         long keyBytes = 0;

@@ -3,7 +3,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>The index and the model side by side.</summary>
+/// <summary>Applies the same operations to the key index and its model.</summary>
 internal sealed class KeyIndexWorld
 {
     private readonly Random _random;
@@ -47,7 +47,7 @@ internal sealed class KeyIndexWorld
             : new Revision(_revision.Main + 1, 0);
         byte[] key = _keys[_random.Next(3) == 0 ? _random.Next(_keys.Count) : _history.Count % _keys.Count];
         if (_history.Count > 0 && _history[^1].Revision.Main == _revision.Main && WasChangedIn(key, _revision.Main))
-            return; // etcd's rule for a deletion and a put in one request is another one: tested by name
+            return; // differs from etcd here; covered by a separate test
 
         _history.Add((key, _revision));
         if (_random.Next(3) == 0)

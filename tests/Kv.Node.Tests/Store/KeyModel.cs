@@ -2,15 +2,15 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>What is known of keys as etcd describes it: a list of generations each, searched from the front. Kept apart
-/// from the index's own way of thinking, so that both cannot be wrong in the same way.</summary>
+/// <summary>A model of the key index with etcd's design: a list of generations per key, searched linearly. It
+/// deliberately differs from the real index, so the two are unlikely to share a bug.</summary>
 internal sealed class KeyModel
 {
     private readonly SortedDictionary<byte[], List<Generation>> _keys = new(new BytesOrder());
 
     public IEnumerable<byte[]> Keys => _keys.Keys;
 
-    /// <summary>Keys that are alike enough to be prefixes and neighbours of each other.</summary>
+    /// <summary>Generates similar keys, which are often prefixes or neighbours of each other.</summary>
     public static byte[] RandomKey(Random random)
     {
         byte[] key = new byte[random.Next(12)];
@@ -48,7 +48,7 @@ internal sealed class KeyModel
         if (!_keys.TryGetValue(key, out List<Generation>? generations))
             return null;
 
-        // A life that begins with or before the revision and has not ended by then.
+        // Find the generation that started at or before the revision and was not deleted by then.
         Generation? life = generations.LastOrDefault(life => life.Revisions.Any(revision => revision.Main <= at));
         if (life is null || (life.IsClosed && life.Revisions[^1].Main <= at))
             return null;

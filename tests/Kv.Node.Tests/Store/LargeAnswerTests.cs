@@ -5,8 +5,8 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>Answers that there is no room for. Members that nobody asks apply the same entries, and have no answer to
-/// give: what changes must not depend on it.</summary>
+/// <summary>Tests responses that exceed the size limit. Other members apply the same entry without building a response,
+/// so the limit must not affect the state change.</summary>
 public sealed class LargeAnswerTests
 {
     private static readonly IMessage[] Writes =
@@ -32,7 +32,7 @@ public sealed class LargeAnswerTests
 
         Assert.Equal(["a", "b"], asked.Range(Some.Range("a", "z")).Reply!.Kvs.Select(row => row.Key.ToStringUtf8()));
 
-        // And the next one is answered as ever.
+        // The next request gets a normal response.
         var answer = (TxnResponse)asked.Apply(Some.Txn(["+c", "=a z"])).Reply!;
         Assert.Equal(3, answer.Responses[1].ResponseRange.Count);
     }

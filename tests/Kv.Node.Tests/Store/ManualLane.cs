@@ -2,7 +2,7 @@ using Kv.Storage;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>A lane whose work is done when the test says so.</summary>
+/// <summary>A lane that runs its work only when the test calls it.</summary>
 internal sealed class ManualLane : ILane
 {
     private readonly Queue<Action> _work = new();
@@ -11,7 +11,7 @@ internal sealed class ManualLane : ILane
 
     public void Post(Action work) => _work.Enqueue(work);
 
-    /// <summary>Does the oldest piece of work; false if there is none.</summary>
+    /// <summary>Runs the oldest work item. Returns false if there is none.</summary>
     public bool RunOne()
     {
         if (!_work.TryDequeue(out Action? work))

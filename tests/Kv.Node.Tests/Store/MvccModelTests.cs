@@ -7,8 +7,8 @@ namespace Kv.Node.Tests.Store;
 
 public sealed class MvccModelTests
 {
-    /// <summary>The same requests to the store and to a list of everything, with commits, compactions and restarts at
-    /// any time between: the same answers, and the same refusals.</summary>
+    /// <summary>Sends the same requests to the store and a naive model, with random commits, compactions and restarts
+    /// in between. Responses and errors must match.</summary>
     [Theory]
     [Seeds(60)]
     public void Answers_like_a_list_of_everything(int seed)

@@ -5,14 +5,14 @@ using Mvccpb;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>The hash of keys as etcd computes it, from a list of everything: with sets of revisions to keep, as etcd
-/// has them.</summary>
+/// <summary>A reference implementation of etcd's key hash over the naive store, using etcd's "keep" sets of revisions.
+/// </summary>
 internal static class NaiveHash
 {
     public static KeyValueHash At(NaiveStore store, long compacted, long revision) =>
         Over(store, compacted, revision, keep: VisibleAt(store, revision));
 
-    /// <summary>As a compaction finds it in passing, before it deletes anything.</summary>
+    /// <summary>The hash that a compaction computes before it deletes any rows.</summary>
     public static KeyValueHash InPassing(NaiveStore store, long previous, long compacting) =>
         Over(store, previous, compacting, keep: KeptBy(store, compacting));
 

@@ -5,8 +5,8 @@ using Mvccpb;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>A store that keeps a list of everything and answers by looking through all of it: too slow to use, too
-/// simple to be wrong. Speaks in messages, to which it fills in what a real member would.</summary>
+/// <summary>A reference store that keeps every change in a list and scans it for each request. It is slow but obviously
+/// correct, and returns the same protobuf responses as a real member.</summary>
 internal sealed class NaiveStore
 {
     private readonly List<Row> _rows = [];
@@ -130,7 +130,7 @@ internal sealed class NaiveStore
 
     private bool Holds(TxnRequest txn) => txn.Compare.All(Holds);
 
-    // Always against the state before the transaction, also of nested ones.
+    // Comparisons use the state before the transaction, even in nested transactions.
     private bool Holds(Compare compare)
     {
         KeyValue[] found = [.. Find(compare.Key, compare.RangeEnd, _begun)];
@@ -193,7 +193,7 @@ internal sealed class NaiveStore
             CreateRevision = previous?.CreateRevision ?? Current,
             ModRevision = Current,
             Version = (previous?.Version ?? 0) + 1,
-            // Deleted earlier in the same transaction, by a range without end: there is nothing to keep.
+            // There is no previous value if an open-ended range delete removed the key earlier in this transaction.
             Value = put.IgnoreValue ? previous?.Value ?? ByteString.Empty : put.Value,
             Lease = put.IgnoreLease ? previous?.Lease ?? 0 : put.Lease,
         });
@@ -277,6 +277,6 @@ internal sealed class NaiveStore
         return isDescending ? keyValues.OrderByDescending(field) : keyValues.OrderBy(field);
     }
 
-    /// <summary>One change; without a KeyValue a deletion.</summary>
+    /// <summary>One change. A null KeyValue means a deletion.</summary>
     public sealed record Row(long Main, int Sub, ByteString Key, KeyValue? KeyValue);
 }

@@ -4,7 +4,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>Requests of all kinds about a few keys, such as pass the checks.</summary>
+/// <summary>Generates random, well-formed requests of all kinds over a few keys.</summary>
 internal sealed class RandomRequests(Random random, int keys)
 {
     public const long Lease = 77;
@@ -35,7 +35,7 @@ internal sealed class RandomRequests(Random random, int keys)
         if (!put.IgnoreValue)
             put.Value = Value();
         if (!put.IgnoreLease && random.Next(3) == 0)
-            put.Lease = random.Next(5) == 0 ? Lease + 1 : Lease; // the next one does not exist
+            put.Lease = random.Next(5) == 0 ? Lease + 1 : Lease; // Lease + 1 does not exist
         return put;
     }
 

@@ -7,9 +7,8 @@ namespace Kv.Node.Tests.Store;
 
 public sealed class RangeStreamTests
 {
-    /// <summary>All messages together are the answer that a single one would have been, though the store changes
-    /// meanwhile. That goes for the revision in the header too: whoever lists, and then watches from the next one, must
-    /// miss nothing.</summary>
+    /// <summary>The streamed messages must add up to the unary response, even while the store changes. That includes
+    /// the header's revision, so a client that lists and then watches from the next revision misses nothing.</summary>
     [Theory]
     [Seeds(40)]
     public void Messages_add_up_to_the_answer(int seed)
@@ -49,7 +48,7 @@ public sealed class RangeStreamTests
         Assert.Equal(expected, all);
     }
 
-    /// <summary>The next key after one is that with a zero behind it.</summary>
+    /// <summary>A key's immediate successor is the same key with a zero byte appended.</summary>
     [Fact]
     public void Keys_right_behind_each_other_are_all_given()
     {

@@ -13,8 +13,8 @@ using Mvccpb;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>What a real etcd told of its store, when it was started on the archived directory, to be compared with what
-/// ours makes of the same files.</summary>
+/// <summary>The responses that real etcd gave when started on a fixture's data directory. Tests compare them with the
+/// result of opening the same files in kv-node.</summary>
 internal sealed class RecordedMember : IDisposable
 {
     private readonly JsonDocument _document;
@@ -29,7 +29,7 @@ internal sealed class RecordedMember : IDisposable
         Name = name;
     }
 
-    /// <summary>As m1: its directory in the archive is m1.etcd.</summary>
+    /// <summary>The member's name, such as m1 for the directory m1.etcd.</summary>
     public string Name { get; }
 
     public long Revision => _told.GetProperty("revision").GetInt64();
@@ -42,14 +42,14 @@ internal sealed class RecordedMember : IDisposable
 
     public ulong ClusterId => Id(_told.GetProperty("cluster_id"));
 
-    /// <summary>Voters and learners, as the list of members has them.</summary>
+    /// <summary>The voters and learners in the recorded member list.</summary>
     public ConfState Conf => ConfState.Empty with
     {
         Voters = [.. Members.Where(one => !IsLearner(one)).Select(one => new NodeId(Id(one.GetProperty("ID"))))],
         Learners = [.. Members.Where(IsLearner).Select(one => new NodeId(Id(one.GetProperty("ID"))))],
     };
 
-    /// <summary>Who joined the cluster and left it again.</summary>
+    /// <summary>The IDs of removed members.</summary>
     public IEnumerable<ulong> Removed =>
         _variant.TryGetProperty("member_changes", out JsonElement changes)
             ? changes.EnumerateArray()
@@ -104,7 +104,7 @@ internal sealed class RecordedMember : IDisposable
         }
     }
 
-    /// <summary>Compares the keys that hang on leases.</summary>
+    /// <summary>Compares the keys attached to leases.</summary>
     public void CheckAttached(IEnumerable<(long Lease, string Key)> attached) => Assert.Equal(
         from lease in _told.GetProperty("leases").EnumerateArray()
         from key in lease.GetProperty("keys").EnumerateArray()
@@ -114,7 +114,7 @@ internal sealed class RecordedMember : IDisposable
         select (lease.GetProperty("id").GetInt64(), text),
         attached.Order());
 
-    /// <summary>Compares all that is not keys and values.</summary>
+    /// <summary>Compares leases, members, auth data and alarms.</summary>
     public void CheckBooks(StoreParts store)
     {
         CheckLeases(store.Leases);
@@ -141,7 +141,7 @@ internal sealed class RecordedMember : IDisposable
             KvError error = store.HashKv(revision, out KeyValueHash hash);
             if (asked.TryGetProperty("error", out _))
             {
-                // 3.4 refused the compacted revision itself.
+                // etcd 3.4 also rejected a hash request at the compact revision itself.
                 if (revision != store.CompactRevision)
                     Assert.Equal(revision > current ? KvError.FutureRevision : KvError.Compacted, error);
                 continue;
@@ -151,7 +151,8 @@ internal sealed class RecordedMember : IDisposable
                 continue;
             Assert.Equal(KvError.None, error);
 
-            // A store that has just compacted remembers the hash from before, as etcd does until it is restarted.
+            // After a compaction, the store returns the hash it cached during that compaction. etcd does the same until
+            // it restarts.
             bool isRemembered = revision == CompactRevision && hash.CompactRevision < revision;
             if ((isRemembered ? BeforeCompaction(revision) : asked) is not { } told)
                 continue; // not recorded
@@ -209,7 +210,7 @@ internal sealed class RecordedMember : IDisposable
     private static string Roles(AuthBook auth, string userName) =>
         auth.TryGetUser(userName, out User? user) ? string.Join(' ', user.Roles) : "";
 
-    // The permission that 3.7 tells of the root role is not stored.
+    // etcd 3.7 reports a permission for the root role that is not actually stored.
     private static string Describe(JsonElement role) => Text(role, "name") == AuthBook.Root
         ? AuthBook.Root
         : $"{Text(role, "name")}: " + string.Join(' ', role.GetProperty("perms").EnumerateArray().Select(held =>

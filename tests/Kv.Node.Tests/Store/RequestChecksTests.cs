@@ -90,7 +90,7 @@ public sealed class RequestChecksTests
         var plain = new RangeRequest { Key = "a".Bytes(), Limit = 3 };
         Assert.Equal(KvError.None, RequestChecks.RangeStream(plain.ToByteArray()));
 
-        // By key and ascending is how it comes anyway.
+        // Ascending by key is the natural order, so it is allowed.
         plain.SortOrder = RangeRequest.Types.SortOrder.Ascend;
         Assert.Equal(KvError.None, RequestChecks.RangeStream(plain.ToByteArray()));
         var sorted = new RangeRequest { Key = "a".Bytes(), SortOrder = RangeRequest.Types.SortOrder.Descend };

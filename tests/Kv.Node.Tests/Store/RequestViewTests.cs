@@ -5,7 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>The readers in place against the generated ones.</summary>
+/// <summary>Compares the in-place request readers with the generated protobuf parsers.</summary>
 public sealed class RequestViewTests
 {
     [Theory]
@@ -57,10 +57,10 @@ public sealed class RequestViewTests
         byte[] known = Some.Put("key", "value", lease: 7).ToByteArray();
         byte[] unknown = random.Next(4) switch
         {
-            0 => [0x78, 0xFF, 0x01], // field 15, a number
-            1 => [0x7A, 0x02, 1, 2], // bytes
+            0 => [0x78, 0xFF, 0x01], // field 15, a varint
+            1 => [0x7A, 0x02, 1, 2], // length-delimited
             2 => [0x79, 1, 2, 3, 4, 5, 6, 7, 8], // 64 bits
-            _ => [0x7B, 0x08, 0x01, 0x13, 0x14, 0x7C], // a group with a group in it
+            _ => [0x7B, 0x08, 0x01, 0x13, 0x14, 0x7C], // nested groups
         };
         byte[] message = random.Next(2) == 0 ? [.. known, .. unknown] : [.. unknown, .. known];
         Assert.True(PutRequestView.TryRead(message, out PutRequestView view));
@@ -69,8 +69,8 @@ public sealed class RequestViewTests
         Assert.Equal(7, view.Lease);
     }
 
-    /// <summary>Bytes from strangers are refused or read, whatever they are; and what the generated readers refuse is
-    /// refused here too.</summary>
+    /// <summary>Arbitrary input must be parsed or rejected without an exception. Input that the generated parsers
+    /// reject must be rejected here too.</summary>
     [Theory]
     [Seeds(300)]
     public void Are_never_surprised(int seed)
@@ -90,7 +90,8 @@ public sealed class RequestViewTests
         QuotaCost.Txn(message);
     }
 
-    /// <summary>Field 0, a number of 33 bits, one of 64, one without an end, one of eleven bytes.</summary>
+    /// <summary>The invalid tags are: field 0, a 33-bit varint, a 64-bit varint, a truncated varint, and an 11-byte
+    /// varint.</summary>
     [Theory]
     [InlineData("0000")]
     [InlineData("808080801000")]

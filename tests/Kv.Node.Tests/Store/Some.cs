@@ -4,8 +4,8 @@ using Google.Protobuf;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>Requests in short. In text, <c>+a</c> puts a, <c>-a</c> deletes it, <c>-a c</c> deletes from a to c,
-/// <c>=a</c> reads it, and <c>(+a,-b|+c)</c> is a transaction within with its two branches.</summary>
+/// <summary>Shorthand for building requests. <c>+a</c> puts a, <c>-a</c> deletes it, <c>-a c</c> deletes from a to c,
+/// and <c>=a</c> reads it. <c>(+a,-b|+c)</c> is a nested transaction with its two branches.</summary>
 internal static class Some
 {
     public static ByteString Bytes(this string text) => ByteString.CopyFrom(text, Encoding.Latin1);

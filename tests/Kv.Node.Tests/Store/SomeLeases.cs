@@ -2,7 +2,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>Leases that exist because the test says so, and what hangs on them.</summary>
+/// <summary>A fake set of leases that records the attached keys.</summary>
 internal sealed class SomeLeases : ILeaseAttachments
 {
     private readonly SortedDictionary<byte[], long> _attached = new(new BytesOrder());

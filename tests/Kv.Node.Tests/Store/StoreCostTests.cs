@@ -4,7 +4,8 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>What a request may allocate, since at a hundred thousand a second nothing else shows that early.</summary>
+/// <summary>Allocation limits per request. They matter at 100,000 requests per second, and no other test catches a
+/// regression as early.</summary>
 public sealed class StoreCostTests
 {
     private const int Count = 10_000;
@@ -23,8 +24,8 @@ public sealed class StoreCostTests
         Assert.Equal(0, PerGet(world, Some.Range("key5", "key50").ToByteArray()));
     }
 
-    /// <summary>The row's bytes, and 24 for where they lie; and 16 for the revision that is past now, a few times over,
-    /// as the list of them grows by halves.</summary>
+    /// <summary>A put may allocate the row, 24 bytes for its location, and 16 bytes for the previous revision. The 16
+    /// bytes count several times, because the revision list is reallocated as it grows by 50 %.</summary>
     [Fact]
     public void A_put_allocates_what_it_stores()
     {

@@ -2,7 +2,7 @@ using Etcdserverpb;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>What is counted for each request; the numbers are those that a real etcd 3.5.30 showed.</summary>
+/// <summary>Tests the operation counters. The expected values come from a real etcd 3.5.30.</summary>
 public sealed class StoreCountsTests : IDisposable
 {
     private readonly StoreWorld _world = new();
@@ -35,7 +35,7 @@ public sealed class StoreCountsTests : IDisposable
         _world.Apply(put);
         Counted(puts: 1, ranges: 1, transactions: 1);
 
-        put.IgnoreLease = true; // still one look
+        put.IgnoreLease = true; // still one read
         _world.Apply(put);
         Counted(puts: 1, ranges: 1, transactions: 1);
     }
@@ -77,7 +77,7 @@ public sealed class StoreCountsTests : IDisposable
         _world.Apply(txn);
         Counted(puts: 2, ranges: 3, transactions: 2);
 
-        txn.Compare[0].Version = 9; // fails, so the second is not looked at and nothing is done
+        txn.Compare[0].Version = 9; // fails, so the second comparison and the operations are skipped
         _world.Apply(txn);
         Counted(ranges: 1);
     }
@@ -116,7 +116,7 @@ public sealed class StoreCountsTests : IDisposable
         Version = 1,
     };
 
-    /// <summary>Since it was last asked.</summary>
+    /// <summary>Asserts how much each counter has grown since the previous call.</summary>
     private void Counted(long puts = 0, long deletes = 0, long ranges = 0, long transactions = 0)
     {
         var now = Read();

@@ -9,9 +9,9 @@ public sealed class StoreCrashTests
 {
     private const int EntryCount = 60;
 
-    /// <summary>The power goes at any moment. What is found then is the effect of the first so many entries, and the
-    /// index says how many; no fewer than were said to be durable; and the rest of the log brings the store to where it
-    /// would have been.</summary>
+    /// <summary>After a power failure at any point, the store must reflect exactly the entries up to its consistent
+    /// index. That index must cover everything reported as durable. Applying the rest of the log must give the correct
+    /// final state.</summary>
     [Theory]
     [Seeds(120)]
     public void A_crash_leaves_the_effect_of_a_prefix_of_the_log(int seed)
@@ -54,7 +54,7 @@ public sealed class StoreCrashTests
         return log;
     }
 
-    // Plays until the power goes; returns up to which entry all was said to be durable.
+    // Applies entries until the crash. Returns the last index that was reported as durable.
     private static ulong Play(StoreWorld world, SimulatedDisk disk, List<IMessage> log, Random random)
     {
         ulong promised = 0;
@@ -77,7 +77,7 @@ public sealed class StoreCrashTests
         }
         catch (SimulatedCrashException)
         {
-            // As asked.
+            // The expected crash.
         }
 
         return promised;

@@ -9,7 +9,7 @@ public sealed class StoreHashTests
 {
     private const int CachedMax = 10;
 
-    /// <summary>At any readable revision, with a compaction decided, under way or finished.</summary>
+    /// <summary>Checks every readable revision while a compaction is scheduled, running or finished.</summary>
     [Theory]
     [Seeds(60)]
     public void Is_what_etcd_computes(int seed)
@@ -54,7 +54,8 @@ public sealed class StoreHashTests
         Assert.Equal(new KeyValueHash(1084519789, CompactRevision: -1, Revision: 1), hash);
     }
 
-    /// <summary>The accident in the rule: what a compaction kept counts again once nothing is left to show.</summary>
+    /// <summary>A quirk of etcd's algorithm: if no key is live at the revision, the hash includes the old rows that the
+    /// last compaction kept.</summary>
     [Fact]
     public void Counts_what_is_kept_when_nothing_shows()
     {
@@ -89,7 +90,7 @@ public sealed class StoreHashTests
             .Cast<KeyValueHash?>()
             .FirstOrDefault();
         if (inPassing is not null && actual == inPassing)
-            return; // else the compaction is still under way
+            return; // the cached hash; absent while the compaction is running
 
         long at = revision == 0 ? model.Current : revision;
         if (at > model.Current)

@@ -7,8 +7,7 @@ namespace Kv.Node.Tests.Store;
 
 public sealed class StoreHistoryTests
 {
-    /// <summary>What is published as it happens, what can be read of it later, and what the model knows happened are
-    /// the same.</summary>
+    /// <summary>Events published live, events read from history, and the model's events must all match.</summary>
     [Theory]
     [Seeds(30)]
     public void Tells_later_what_was_told_when_it_happened(int seed)
@@ -48,10 +47,10 @@ public sealed class StoreHistoryTests
     public void Comes_in_whole_revisions_and_modest_portions()
     {
         using var world = new StoreWorld();
-        world.Apply(Some.Txn(["+a", "+b", "+c"])); // 2
-        world.Put("d"); // 3
-        world.Put("e", new string('x', 1000)); // 4
-        world.Put("f"); // 5
+        world.Apply(Some.Txn(["+a", "+b", "+c"])); // revision 2
+        world.Put("d"); // revision 3
+        world.Put("e", new string('x', 1000)); // revision 4
+        world.Put("f"); // revision 5
 
         Assert.Equal((3, 3), Read(world, 2, revisionsMax: 1, bytesMax: 1 << 20));
         Assert.Equal((4, 4), Read(world, 2, revisionsMax: 2, bytesMax: 1 << 20));

@@ -10,14 +10,14 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>Another store takes the place of one that is in use: while it is committed, compacted and read.</summary>
+/// <summary>Tests replacing a store with a snapshot during commits, compactions and reads.</summary>
 public sealed class StoreRestoreTests
 {
     private const string OtherPath = "/data/other";
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
-    /// <summary>What the old store was doing goes on with the old file, or ends; whenever that is, nothing of it
-    /// reaches the new one.</summary>
+    /// <summary>Work pending on the old store must finish on the old file or be dropped. It must never affect the new
+    /// store.</summary>
     [Theory]
     [Seeds(60)]
     public void Nothing_of_the_old_store_gets_into_the_new_one(int seed)
@@ -29,7 +29,7 @@ public sealed class StoreRestoreTests
         world.Settle();
         MakeOther(disk, random, seed, out long revision, out KeyValueHash hash, out long compacted);
 
-        // The old one has compactions decided, begun and half done, and batches waiting.
+        // Leave the old store with queued batches and a compaction at a random stage.
         int committed = 0;
         Write(world, random, 40, "older");
         world.Apply(new CompactionRequest { Revision = random.NextInt64(10, world.Store.CurrentRevision) });
@@ -48,7 +48,7 @@ public sealed class StoreRestoreTests
         Assert.Equal(1, committed);
         AssertHash(world, hash);
 
-        // It goes on as any store does.
+        // The new store must work normally.
         world.Restart(OtherPath);
         AssertHash(world, hash);
         world.Put("new", "x");
@@ -59,8 +59,8 @@ public sealed class StoreRestoreTests
         Assert.Equal(1, world.Backend.OpenReadCount);
     }
 
-    /// <summary>All rows of the old store say so, those of the new one say the other; a reader must never see some of
-    /// each, whatever it reads and however long it takes.</summary>
+    /// <summary>Each value identifies the store it belongs to. No read, however slow, may see a mix of old and new
+    /// values.</summary>
     [Fact]
     public void Readers_see_the_old_store_or_the_new_one()
     {
@@ -99,8 +99,8 @@ public sealed class StoreRestoreTests
         Assert.Equal(1, backend.OpenReadCount);
     }
 
-    /// <summary>A read of several steps, in the middle of which another store comes with other keys: it goes on in
-    /// the index and the file that it began in.</summary>
+    /// <summary>If the store is replaced during a multi-step read, the read continues on the old index and file.
+    /// </summary>
     [Fact]
     public void A_moment_of_the_old_store_stays_what_it_was()
     {
@@ -151,7 +151,7 @@ public sealed class StoreRestoreTests
             Assert.True(old.TryLock());
     }
 
-    // What all kinds of readers see at a moment.
+    // Describes the results of every kind of read at one read point.
     private static string Picture(KeySpace space, ReadPoint point)
     {
         var text = new StringBuilder($"{StoreHash.Compute(space, point, point.Current)}\n");
@@ -226,7 +226,7 @@ public sealed class StoreRestoreTests
         }
     }
 
-    // As a leader would send it: further, with the same beginnings or not, perhaps in the middle of a compaction.
+    // Builds a store like a leader's snapshot. It is ahead of the old store and may be in the middle of a compaction.
     private static void MakeOther(
         SimulatedDisk disk, Random random, int seed, out long revision, out KeyValueHash hash, out long compacted)
     {
@@ -255,7 +255,7 @@ public sealed class StoreRestoreTests
     {
         var lane = new ManualLane();
         using var backend = Backend.Open(disk, path, Options(lane));
-        var store = MvccStore.Open(backend, new SomeLeases(), new ManualLane()); // where nothing is ever done
+        var store = MvccStore.Open(backend, new SomeLeases(), new ManualLane()); // this lane never runs
         Fill(store, backend, value, count);
         store.Compact(store.CurrentRevision - 20);
         backend.SetConsistentIndex(backend.ConsistentIndex + 1, term: 1);

@@ -9,7 +9,7 @@ using Mvccpb;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>Readers on threads of their own, while the store is written, committed and compacted on others.</summary>
+/// <summary>Runs reader threads while other threads write, commit and compact the store.</summary>
 public sealed class StoreThreadTests
 {
     private const int KeyCount = 300;
@@ -17,8 +17,8 @@ public sealed class StoreThreadTests
     private const int EntryCount = 1500;
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
-    /// <summary>Each entry writes its revision into some keys and the number of its keys into one, or deletes a range.
-    /// Whatever a reader sees must be one revision's state, whole, which it can tell from what stands in it.</summary>
+    /// <summary>Each entry writes its revision into several keys and may delete a range. From those values, a reader
+    /// checks that it sees the complete state of exactly one revision.</summary>
     [Fact]
     public void Readers_see_one_revision_and_all_of_it()
     {
@@ -78,7 +78,7 @@ public sealed class StoreThreadTests
         }
     }
 
-    // After each entry the sum over all keys stands in one key: what was written at revision r counts r.
+    // Builds a random transaction. Every value starts with the revision, which is also stored under the key "revision".
     private static TxnRequest Change(Random random, long revision)
     {
         var txn = new TxnRequest();
@@ -158,7 +158,7 @@ public sealed class StoreThreadTests
             Assert.Equal(found.Kvs.Count, found.Count);
             if (found.Count == 0)
             {
-                Assert.Equal(1, at); // later on, the key "revision" is always there
+                Assert.Equal(1, at); // the key "revision" exists at all later revisions
                 return;
             }
 

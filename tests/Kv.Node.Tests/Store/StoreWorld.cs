@@ -8,7 +8,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>A store with its lanes in the hands of the test, asked in messages as a client would.</summary>
+/// <summary>A store whose lanes the test runs manually. It takes protobuf requests, as from a client.</summary>
 internal sealed class StoreWorld : IDisposable
 {
     public const string Path = "/data/db";
@@ -69,7 +69,7 @@ internal sealed class StoreWorld : IDisposable
         Index = Backend.ConsistentIndex;
     }
 
-    /// <summary>Applies a request as the next entry of the log; its answer, or why there is none.</summary>
+    /// <summary>Applies a request as the next log entry and returns its response or error.</summary>
     public (KvError Error, IMessage? Reply) Apply(IMessage request, bool isAwaited = true)
     {
         var buffer = isAwaited ? new ArrayBufferWriter<byte>() : null;
@@ -96,7 +96,7 @@ internal sealed class StoreWorld : IDisposable
             : (reply.Error, null);
     }
 
-    /// <summary>The encoded answer, taken in pieces.</summary>
+    /// <summary>Reads the encoded response in chunks of the given size.</summary>
     public static byte[] Copy(RangeReply reply, int pieceBytes)
     {
         var whole = new MemoryStream();
@@ -113,7 +113,7 @@ internal sealed class StoreWorld : IDisposable
         Backend.Tick(_now);
     }
 
-    /// <summary>Lets the lanes do all there is to do.</summary>
+    /// <summary>Runs the lanes until they are idle.</summary>
     public void Settle()
     {
         for (int turn = 0; turn < 100_000; turn++)
@@ -126,8 +126,8 @@ internal sealed class StoreWorld : IDisposable
         Assert.Fail("The lanes never come to rest.");
     }
 
-    /// <summary>Ends in order, with everything in the file, and opens again; another file, if a store of that has
-    /// taken the place of the first.</summary>
+    /// <summary>Commits, closes and reopens the store. Pass a path if the store was replaced by another file.
+    /// </summary>
     public void Restart(string? path = null)
     {
         Backend.ForceCommit();

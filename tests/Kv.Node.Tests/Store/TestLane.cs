@@ -4,7 +4,7 @@ using Kv.Storage;
 
 namespace Kv.Node.Tests.Store;
 
-/// <summary>A lane with a thread of its own; what goes wrong on it is kept for the test to see.</summary>
+/// <summary>A lane with its own thread. It records exceptions for the test to check.</summary>
 internal sealed class TestLane : ILane, IDisposable
 {
     private const int WaitingMax = 100_000;
@@ -22,7 +22,7 @@ internal sealed class TestLane : ILane, IDisposable
 
     public void Post(Action work) => _work.Add(work);
 
-    /// <summary>Waits until all that was posted is done.</summary>
+    /// <summary>Waits until all posted work has run.</summary>
     public void Drain(TimeSpan deadline)
     {
         using var done = new ManualResetEventSlim();

@@ -120,7 +120,7 @@ public sealed class OtelVariablesTests
         return settings;
     }
 
-    // Later ones take the place of earlier ones.
+    // If a variable is repeated, the last value wins.
     private static TelemetrySettings Read(string variables, TracingFlags? flags, List<string> faults)
     {
         var environment = new Dictionary<string, string>();

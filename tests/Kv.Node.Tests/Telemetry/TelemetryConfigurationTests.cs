@@ -3,7 +3,7 @@ using Kv.Telemetry;
 
 namespace Kv.Node.Tests.Telemetry;
 
-/// <summary>How the node's flags and the environment come together.</summary>
+/// <summary>Tests how telemetry flags and environment variables are combined.</summary>
 public sealed class TelemetryConfigurationTests
 {
     [Fact]

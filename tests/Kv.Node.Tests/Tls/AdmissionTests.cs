@@ -6,7 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Tls;
 
-/// <summary>Who is let in by TLS, and what is told of who is not.</summary>
+/// <summary>Tests which TLS clients are accepted, and what is logged for rejected ones.</summary>
 public sealed class AdmissionTests
 {
     private const string Unverified = "tls: failed to verify certificate: x509: certificate ";
@@ -25,7 +25,7 @@ public sealed class AdmissionTests
         await using SecuredServer server = await SecuredServer.StartAsync();
 
         Assert.Equal("hello", await server.EchoAsync("hello"));
-        Assert.Equal("", await server.EchoAsync("who", new TestAuthority().Issue("alice"))); // not asked for
+        Assert.Equal("", await server.EchoAsync("who", new TestAuthority().Issue("alice"))); // not requested
         Assert.DoesNotContain(server.Log.Lines, line => line.Contains("rejected", StringComparison.Ordinal));
     }
 
@@ -120,7 +120,7 @@ public sealed class AdmissionTests
 
         string line = server.Log.Lines[^1];
         Assert.StartsWith("Warning: rejected connection on client endpoint remoteAddr=127.0.0.1:", line);
-        Assert.Contains("serverName= ", line); // an address is not sent, only names are
+        Assert.Contains("serverName= ", line); // SNI is not sent for an IP address
     }
 
     [Fact]

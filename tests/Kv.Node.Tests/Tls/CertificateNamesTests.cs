@@ -14,7 +14,7 @@ public sealed class CertificateNamesTests
     [Theory]
     [InlineData("CN=alice", "alice")]
     [InlineData("CN=Jürgen Groß, O=etcd", "Jürgen Groß")]
-    [InlineData("O=root", "")] // not taken for a common name, or who chooses its company would choose its user
+    [InlineData("O=root", "")] // the organization must never be used as the user name
     [InlineData("OU=root, O=root, emailAddress=root@example.com", "")]
     [InlineData("CN=\"a,b\"", "a,b")]
     public void The_common_name_is_the_common_name(string subject, string expected) =>
@@ -51,7 +51,7 @@ public sealed class CertificateNamesTests
     [Fact]
     public void Of_several_the_last_counts_as_in_Go()
     {
-        // X.500 text is written backwards: the first here is the last there.
+        // X.500 text lists names in reverse order, so "a" is the last CN in the certificate.
         Assert.Equal("a", CertificateNames.CommonName(Authority.Issue("CN=a, CN=b").Certificate));
     }
 
@@ -68,7 +68,7 @@ public sealed class CertificateNamesTests
     [InlineData("127.0.0.2", false)]
     [InlineData("::1", true)]
     [InlineData("[::1]", true)]
-    [InlineData("alice", false)] // the common name is no host
+    [InlineData("alice", false)] // the common name does not count as a host
     [InlineData("", false)]
     [InlineData(".", false)]
     public void Hosts_are_those_of_the_alternative_names(string host, bool expected)

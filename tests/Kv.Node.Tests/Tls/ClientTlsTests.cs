@@ -12,7 +12,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Tls;
 
-/// <summary>Whom a node, or a client of ours, believes to be who it called.</summary>
+/// <summary>Tests how nodes and clients verify a server's certificate.</summary>
 public sealed class ClientTlsTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -121,20 +121,21 @@ public sealed class ClientTlsTests
         using var http = new HttpClient(sockets);
         Assert.Equal("welcome", await http.GetStringAsync(server.Notes.Address));
 
-        // All is replaced: the authority, and what it has issued.
+        // Rotate both the CA and the certificate.
         var other = new TestAuthority("other");
         other.Issue("next", SecuredServer.ForLoopback).WriteTo(server["server.crt"], server["server.key"]);
         File.WriteAllText(server["ca.crt"], other.Pem);
         server.LetTimePass();
         Assert.Equal("welcome", await http.GetStringAsync(server.Notes.Address));
 
-        // And the caller has moved on alone.
+        // Rotate to a certificate whose common name is not allowed.
         other.Issue("nobody", SecuredServer.ForLoopback).WriteTo(server["server.crt"], server["server.key"]);
         server.LetTimePass();
         await Assert.ThrowsAsync<HttpRequestException>(() => http.GetStringAsync(server.Notes.Address));
     }
 
-    /// <summary>As far as to a first byte: in TLS 1.3 a client learns only then that it was refused.</summary>
+    /// <summary>Connects and reads one byte, because a TLS 1.3 client learns only on its first read that it was
+    /// rejected.</summary>
     private static async Task<SslProtocols> HandshakeAsync(
         SecuredServer server, ClientTls calls, string host = "127.0.0.1")
     {

@@ -4,8 +4,8 @@ using Kv.Grpc;
 
 namespace Kv.Node.Tests.Tls;
 
-/// <summary>GHSA-6vch-q96h-7gc3: whoever opened connections to a port with TLS, and said nothing, kept what etcd holds
-/// for a handshake for as long as he liked.</summary>
+/// <summary>GHSA-6vch-q96h-7gc3: a client that connected to etcd's TLS port and sent nothing could hold handshake
+/// resources indefinitely.</summary>
 public sealed class HandshakeTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -13,7 +13,7 @@ public sealed class HandshakeTests
     [Theory]
     [InlineData("")]
     [InlineData("16")] // the first byte of a handshake
-    [InlineData("160301010001")] // its first record, which never ends
+    [InlineData("160301010001")] // an incomplete first record
     public async Task A_handshake_that_does_not_come_to_its_end_is_ended(string begun)
     {
         var options = new GrpcServerOptions { FirstBytesTimeout = TimeSpan.FromSeconds(1) };
@@ -38,7 +38,7 @@ public sealed class HandshakeTests
                 client.Dispose();
         }
 
-        await server.EchoAsync("well"); // the others are served
+        await server.EchoAsync("well"); // other clients are still served
     }
 
     [Fact]
@@ -52,12 +52,12 @@ public sealed class HandshakeTests
         {
             while (await client.GetStream().ReadAsync(buffer).AsTask().WaitAsync(Patience) > 0)
             {
-                // What it says before it ends is of no account.
+                // Ignore any data sent before the connection closes.
             }
         }
         catch (IOException)
         {
-            // Reset, which is as good.
+            // A reset also counts as closed.
         }
     }
 }

@@ -5,7 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Tls;
 
-/// <summary>Certificates are replaced while the server runs.</summary>
+/// <summary>Tests certificate rotation on a running server.</summary>
 public sealed class ReloadTests
 {
     private const string Complaint = "Error: failed to reload changed certificate files";
@@ -84,8 +84,8 @@ public sealed class ReloadTests
         Assert.Equal(0, Complaints(server));
     }
 
-    /// <summary>As Kubernetes replaces a secret: the files are links through a link that is turned in one step, and
-    /// neither they nor their times change.</summary>
+    /// <summary>Mimics a Kubernetes Secret update. The files are symlinks through a directory link that is swapped
+    /// atomically, so their own timestamps do not change.</summary>
     [Fact]
     public async Task A_turned_link_is_noticed()
     {
@@ -127,7 +127,7 @@ public sealed class ReloadTests
         Assert.Equal("bob", await server.EchoAsync("who", bob));
         await Assert.ThrowsAsync<RpcException>(() => server.EchoAsync("who", alice));
 
-        // A broken list is not an empty one.
+        // An invalid revocation list must not be treated as empty.
         File.WriteAllText(server["revoked.crl"], "nonsense");
         server.LetTimePass();
         await Assert.ThrowsAsync<RpcException>(() => server.EchoAsync("who", alice));

@@ -9,9 +9,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Tls;
 
-/// <summary>A port with TLS: which protocols are spoken there, and what becomes of those who speak something
-/// else.</summary>
-[Collection(nameof(AllocationTests))] // one of them measures the memory of the process
+/// <summary>Tests protocol negotiation on a TLS port, and clients that use the wrong protocol.</summary>
+[Collection(nameof(AllocationTests))] // one test measures process memory
 public sealed class SecuredPortTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -196,7 +195,7 @@ public sealed class SecuredPortTests
         }
     }
 
-    /// <summary>What a client says first.</summary>
+    /// <summary>Captures a TLS ClientHello.</summary>
     private static async Task<byte[]> HelloAsync()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -222,12 +221,12 @@ public sealed class SecuredPortTests
         {
             while (await socket.ReceiveAsync(buffer).WaitAsync(Patience) > 0)
             {
-                // An answer, an alert or the server's half of the handshake.
+                // Discard the server's response, alert or handshake messages.
             }
         }
         catch (SocketException)
         {
-            // Reset, which is as good.
+            // A reset also counts as closed.
         }
     }
 

@@ -14,8 +14,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Tls;
 
-/// <summary>A server whose TLS comes from flags and files, as a node's does. An authority of its own has issued its
-/// certificate, and is the one that clients must come from if a test demands that.</summary>
+/// <summary>A server that configures TLS from flags and files, as a node does. Its own test CA issues the server
+/// certificate and, if the test requires them, validates client certificates.</summary>
 internal sealed class SecuredServer : IAsyncDisposable
 {
     public static readonly string[] DemandsClients = ["--client-cert-auth", "--trusted-ca-file", "ca.crt"];
@@ -33,10 +33,10 @@ internal sealed class SecuredServer : IAsyncDisposable
 
     public NodeTls Tls { get; private set; } = null!;
 
-    /// <summary>The full name of a file that flags name without a folder.</summary>
+    /// <summary>The full path of a file in the server's temporary directory.</summary>
     public string this[string name] => _folder[name];
 
-    /// <param name="prepare">Writes what files the flags name, beside <c>server.crt</c>, <c>server.key</c> and
+    /// <param name="prepare">Writes any files that the flags need besides <c>server.crt</c>, <c>server.key</c> and
     /// <c>ca.crt</c>.</param>
     public static async Task<SecuredServer> StartAsync(
         IEnumerable<string>? flags = null,
@@ -60,14 +60,14 @@ internal sealed class SecuredServer : IAsyncDisposable
                 client is null ? null : new KeyCertificatePair(client.ChainPem, client.KeyPem)),
         });
 
-    /// <summary>What an echo comes back as.</summary>
+    /// <summary>Calls Echo on a new connection and returns the response text.</summary>
     public async Task<string> EchoAsync(string text, TestCertificate? client = null)
     {
         using GrpcChannel channel = Channel(client);
         return (await new Notes.NotesClient(channel).EchoAsync(new Note { Text = text })).Text;
     }
 
-    /// <summary>A connection, with whatever certificate the server shows.</summary>
+    /// <summary>Connects without validating the server's certificate.</summary>
     public async Task<SslStream> ConnectAsync(Action<SslClientAuthenticationOptions>? choose = null)
     {
         var client = new TcpClient();
@@ -83,14 +83,14 @@ internal sealed class SecuredServer : IAsyncDisposable
         return stream;
     }
 
-    /// <summary>Whom a client that comes now sees.</summary>
+    /// <summary>The subject of the certificate that the server presents to a new connection.</summary>
     public async Task<string> ShownAsync()
     {
         await using SslStream stream = await ConnectAsync();
         return stream.RemoteCertificate!.Subject;
     }
 
-    /// <summary>Lets so much time pass that files are looked at again.</summary>
+    /// <summary>Advances the clock so that the next handshake checks the files for changes.</summary>
     public void LetTimePass() => Time.Advance(TimeSpan.FromSeconds(1));
 
     public async ValueTask DisposeAsync()

@@ -6,7 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Tls;
 
-/// <summary>What certificate, key, authority and revocation files may look like.</summary>
+/// <summary>Tests the accepted formats of certificate, key, CA and revocation list files.</summary>
 public sealed class TlsFilesTests
 {
     private static readonly TestAuthority Root = new("root");
@@ -151,7 +151,7 @@ public sealed class TlsFilesTests
         }
         catch (TlsFileException)
         {
-            // As it should.
+            // The expected error.
         }
     }
 

@@ -4,7 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Tls;
 
-/// <summary>Whom an authority vouches for, as Go would judge it.</summary>
+/// <summary>Tests that certificate chains are validated as Go validates them.</summary>
 public sealed class TrustAnchorsTests
 {
     private const string Unknown = "x509: certificate signed by unknown authority";
@@ -37,7 +37,7 @@ public sealed class TrustAnchorsTests
     {
         Assert.Equal(Unknown, Judge(Root.Issue("leaf"), [Twin]));
         Assert.Equal(Unknown, Judge(Root.Issue("leaf"), []));
-        Assert.Equal(Unknown, Judge(Inter.Issue("leaf"), [Root])); // who could tell that it is of the root?
+        Assert.Equal(Unknown, Judge(Inter.Issue("leaf"), [Root])); // the intermediate is missing
         Assert.Equal(Unknown, Judge(Inter.Issue("leaf"), [Twin], sent: [Inter, Root]));
         Assert.Equal(Unknown, Judge(Root.Issue("leaf").Certificate, [Inter.Certificate], [Root.Certificate]));
     }
@@ -51,7 +51,7 @@ public sealed class TrustAnchorsTests
         Assert.Equal(Unknown, Judge(Inter.Issue("leaf", forged), [Inter]));
         Assert.Equal(Unknown, Judge(Inter.Issue("leaf", forged), [Root], sent: [Inter]));
 
-        // Forged one step above.
+        // This time the intermediate certificate is forged.
         var authority = new TestAuthority("inter", forged with { IsAuthority = true }, Root);
         Assert.Equal(Unknown, Judge(authority.Issue("leaf"), [Root], sent: [authority]));
     }
@@ -92,7 +92,7 @@ public sealed class TrustAnchorsTests
         Assert.Equal(Fault, Judge(authority.Issue("leaf"), [Root], CertificateUse.Calling, [authority]));
     }
 
-    /// <summary>Or everyone who has a certificate could make more.</summary>
+    /// <summary>Otherwise the holder of any certificate could issue more certificates.</summary>
     [Theory]
     [InlineData(false, true, true)]
     [InlineData(true, false, true)]

@@ -9,8 +9,7 @@ using Kv.Store;
 
 namespace Kv.Node.Tests.Tokens;
 
-/// <summary>Who calls, and may they: asked for every request, so it must cost the garbage collector
-/// nothing.</summary>
+/// <summary>Authentication and authorization run on every request, so they must not allocate.</summary>
 [Collection(nameof(AllocationTests))]
 public sealed class CheckAllocationTests : IDisposable
 {
@@ -79,7 +78,7 @@ public sealed class CheckAllocationTests : IDisposable
             0, Measure(() => Invariant(PermissionChecks.Txn(_world.Store, caller, request) == KvError.None)));
     }
 
-    /// <summary>From the bytes of the entry on, which have the user's name, to the refusal.</summary>
+    /// <summary>Covers everything from parsing the user name in the entry to rejecting the write.</summary>
     [Fact]
     public void A_logged_write_is_checked_without_allocating()
     {

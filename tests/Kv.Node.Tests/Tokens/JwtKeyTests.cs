@@ -3,8 +3,8 @@ using Kv.Server.Tokens;
 
 namespace Kv.Node.Tests.Tokens;
 
-/// <summary>The keys that <c>--auth-token=jwt</c> can name. What is refused is what etcd refuses, but for keys that do
-/// not belong together or to the algorithm, which some of its releases take.</summary>
+/// <summary>Tests the keys for <c>--auth-token=jwt</c>. kv-node rejects the same keys as etcd. It also rejects
+/// mismatched key pairs and keys for the wrong algorithm, which some etcd releases accept.</summary>
 public sealed class JwtKeyTests
 {
     private static readonly byte[] Text = "what is signed"u8.ToArray();
@@ -95,7 +95,7 @@ public sealed class JwtKeyTests
         Refuses("invalid key: Key is not a valid ECDSA private key", "ES256", null, SomeKeys.For("ES256").Public!);
     }
 
-    /// <summary>Whoever sees the message may see no key.</summary>
+    /// <summary>Error messages must not leak key material.</summary>
     [Fact]
     public void What_is_wrong_is_told_without_the_key()
     {

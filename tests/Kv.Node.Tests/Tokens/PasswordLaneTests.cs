@@ -24,8 +24,8 @@ public sealed class PasswordLaneTests
         Assert.NotEqual(hash, Hash(await lane.HashAsync(password, default)));
     }
 
-    /// <summary>bcrypt looks at 72 bytes. As with etcd, longer ones are not hashed, but what begins with them is
-    /// right.</summary>
+    /// <summary>bcrypt uses only 72 bytes. As in etcd, a longer password cannot be set, but it is accepted at login if
+    /// its first 72 bytes match.</summary>
     [Fact]
     public async Task Passwords_have_an_end()
     {
@@ -75,7 +75,7 @@ public sealed class PasswordLaneTests
         Assert.NotEmpty(await lane.HashAsync("secret", default).WaitAsync(Eventually.Deadline));
     }
 
-    /// <summary>Or else who gives up and tries again, over and over, has all of that work done.</summary>
+    /// <summary>Otherwise a client that keeps cancelling and retrying would cause unlimited hashing work.</summary>
     [Fact]
     public async Task Nobody_works_for_who_has_gone()
     {

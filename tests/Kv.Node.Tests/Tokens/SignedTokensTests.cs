@@ -8,8 +8,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Tokens;
 
-/// <summary>Which signed tokens are taken. What a real etcd 3.5.30 says to each of these stands beside it where it says
-/// something else.</summary>
+/// <summary>Tests which JWTs are accepted. Cases in which a real etcd 3.5.30 differs are marked.</summary>
 public sealed class SignedTokensTests : IDisposable
 {
     private static readonly JwtKey Hmac = SomeKeys.Open("HS256");
@@ -20,7 +19,7 @@ public sealed class SignedTokensTests : IDisposable
 
     public SignedTokensTests()
     {
-        _time.Advance(TimeSpan.FromDays(1000)); // 0 is no time to end
+        _time.Advance(TimeSpan.FromDays(1000)); // an expiry of 0 would mean "never"
         _tokens = new SignedTokens(Hmac, TimeSpan.FromMinutes(5), _time);
     }
 
@@ -40,7 +39,7 @@ public sealed class SignedTokensTests : IDisposable
         Assert.True(tokens.TryFind(token, _world.Store.Auth, out Caller caller));
         Assert.Equal(new Caller("ümläut \"u\"", 17), caller);
 
-        // As it stands in those of etcd.
+        // The encoding must match etcd's tokens.
         string[] parts = token.Split('.');
         Assert.Equal($$"""{"alg":"{{algorithm}}","typ":"JWT"}""", Text(parts[0]));
         Assert.StartsWith($$"""{"exp":{{Now + 300}},"revision":17,"username":""", Text(parts[1]));
@@ -57,8 +56,8 @@ public sealed class SignedTokensTests : IDisposable
         Assert.False(Knows(token));
     }
 
-    /// <summary>Which algorithm counts stands in the flag. A public key is no secret: whoever takes it for one of HMAC,
-    /// because a token says so, lets everybody in.</summary>
+    /// <summary>Only the flag selects the algorithm. If a token could select HMAC, an attacker could forge tokens by
+    /// using the public key as the secret.</summary>
     [Fact]
     public void A_token_cannot_choose_how_it_is_checked()
     {
@@ -72,7 +71,7 @@ public sealed class SignedTokensTests : IDisposable
             Assert.False(tokens.TryFind(Unsigned(algorithm, claims), _world.Store.Auth, out _));
             foreach (string other in JwtAlgorithm.Names.Where(name => name != algorithm))
             {
-                // Signed as is right, but said to be by another algorithm.
+                // The signature is valid, but the header names another algorithm.
                 string token = Make(SomeKeys.Open(algorithm), other, claims);
                 Assert.False(tokens.TryFind(token, _world.Store.Auth, out _));
             }
@@ -96,7 +95,7 @@ public sealed class SignedTokensTests : IDisposable
     [InlineData("""{"nbf":NOW+9,"revision":2,"username":"u"}""", false)]
     [InlineData("""{"iat":NOW+9,"revision":2,"username":"u"}""", true)] // as in 3.7; 3.5 refuses it
     [InlineData("""{"revision":"2","username":"u"}""", false)]
-    [InlineData("""{"revision":-1,"username":"u"}""", false)] // 3.5 takes it for one to come
+    [InlineData("""{"revision":-1,"username":"u"}""", false)] // 3.5 sees a future revision
     [InlineData("""{"revision":1e300,"username":"u"}""", false)]
     [InlineData("""{"revision":2,"username":5}""", false)]
     [InlineData("""{"revision":2}""", false)]
@@ -135,7 +134,7 @@ public sealed class SignedTokensTests : IDisposable
         Assert.Equal(1, _tokens.KnownCount);
     }
 
-    /// <summary>Nobody can make us remember what is not signed, and not without end what is.</summary>
+    /// <summary>Only tokens with a valid signature are cached, and the cache is bounded.</summary>
     [Fact]
     public void What_is_remembered_is_bounded()
     {

@@ -6,7 +6,7 @@ using Kv.Server.Tokens;
 
 namespace Kv.Node.Tests.Tokens;
 
-/// <summary>Keys for every algorithm, made once: RSA takes its time.</summary>
+/// <summary>Test keys for every algorithm. They are shared, because generating RSA keys is slow.</summary>
 internal static class SomeKeys
 {
     // RFC 8032 §7.1, the second of its test vectors.
@@ -31,7 +31,7 @@ internal static class SomeKeys
 
     public static byte[] Secret { get; } = "a secret of whatever bytes\n"u8.ToArray();
 
-    /// <summary>Both halves for an algorithm, or the secret alone.</summary>
+    /// <summary>The key pair for an algorithm, or just the secret for HMAC.</summary>
     public static (byte[]? Public, byte[] Private) For(string algorithm) => algorithm switch
     {
         "ES256" => Curve(ECCurve.NamedCurves.nistP256),

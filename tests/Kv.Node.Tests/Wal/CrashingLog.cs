@@ -3,8 +3,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Wal;
 
-/// <summary>A log that lives and dies, and beside it the list of all records that were written to it, of which only
-/// those up to a point were promised. Each rebirth must find the records up to some point not before that.</summary>
+/// <summary>A WAL that is repeatedly crashed and reopened, together with a list of all records written to it. Each
+/// reopening must find a prefix of that list that includes every synced record.</summary>
 internal sealed class CrashingLog(SimulatedDisk disk, Random random, LogOptions options)
 {
     public const string Directory = "/data/wal";
@@ -24,7 +24,7 @@ internal sealed class CrashingLog(SimulatedDisk disk, Random random, LogOptions 
 
     public int RepairCount { get; private set; }
 
-    /// <summary>Starts the log, or finds it as it was left, which is checked.</summary>
+    /// <summary>Creates the WAL, or reopens it and verifies its contents.</summary>
     public void Open()
     {
         if (!LogReader.Exists(disk, Directory))
@@ -48,7 +48,7 @@ internal sealed class CrashingLog(SimulatedDisk disk, Random random, LogOptions 
         Assert.True(count <= _written.Count, $"no prefix from {_promised} to {_written.Count} of what was written");
 
         _written.RemoveRange(count, _written.Count - count);
-        _promised = count; // what was read must stay, though nobody synced it
+        _promised = count; // recovered records must persist, even if never synced
         _state = opened.State;
         _writtenState = opened.State;
         _lastIndex = opened.LastIndex;
@@ -98,7 +98,7 @@ internal sealed class CrashingLog(SimulatedDisk disk, Random random, LogOptions 
         _writer!.Close();
     }
 
-    /// <summary>The process ends at once; what it handed to the kernel is the kernel's.</summary>
+    /// <summary>Simulates killing the process. Data already passed to the kernel is kept.</summary>
     public void Kill() => _writer?.Dispose();
 
     public void RefusesUse()
@@ -110,12 +110,12 @@ internal sealed class CrashingLog(SimulatedDisk disk, Random random, LogOptions 
 
     private void AppendEntry()
     {
-        // Now and then a new leader's entry takes the place of some that were not committed.
+        // Sometimes overwrite uncommitted entries, as a new leader would.
         ulong index = random.Next(10) == 0 ? (ulong)random.NextInt64((long)_state.Commit + 1,
             (long)_lastIndex + 2) : _lastIndex + 1;
         byte[] data = new byte[random.Next(4) == 0 ? random.Next(2000) : random.Next(100)];
         if (random.Next(4) != 0)
-            random.NextBytes(data); // else zeros, which look like sectors that were lost
+            random.NextBytes(data); // otherwise zeros, which resemble lost sectors
         var entry = new LogEntry(0, _state.Term, index, data);
         _written.Add(entry);
         _writer!.AppendEntry(0, entry.Term, index, data);

@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Wal;
 
-/// <summary>Logs written by etcd 3.4 to 3.7: sound ones are read to the last entry, damaged ones are repaired where a
-/// crash explains the damage, and refused where it does not.</summary>
+/// <summary>Tests WALs written by etcd 3.4 to 3.7. Valid logs must be read completely. Damage is repaired if a crash
+/// can explain it; otherwise the log is rejected.</summary>
 public sealed class FixtureLogTests
 {
     private static readonly RealDisk Disk = new();
@@ -22,7 +22,7 @@ public sealed class FixtureLogTests
         string wal = WalOf(unpacked);
 
         LogSummary summary = LogReader.Summarize(Disk, wal);
-        bool isJump = archive.Contains("clustersnap-m3", Ordinal); // what came before, it got as a snapshot
+        bool isJump = archive.Contains("clustersnap-m3", Ordinal); // this log starts with a snapshot
         LogSnapshot oldest = summary.Snapshots[isJump ? 1 : 0];
         foreach (LogSnapshot snapshot in (LogSnapshot[])[oldest, summary.Snapshots[^1]])
         {
@@ -68,8 +68,8 @@ public sealed class FixtureLogTests
         Assert.Null(LogReader.Summarize(Disk, WalOf(old)).Snapshots[^1].ConfState);
     }
 
-    /// <summary>Up to 3.6 etcd writes every number, as we do: its records, read and encoded anew, are the same to the
-    /// last byte, in all segments.</summary>
+    /// <summary>Like kv-node, etcd up to 3.6 writes zero-valued fields. Re-encoding its records must therefore give
+    /// identical bytes in every segment.</summary>
     [Theory]
     [InlineData("3.4.23-killed")]
     [InlineData("3.5.30-killed")]
@@ -101,7 +101,7 @@ public sealed class FixtureLogTests
         }
     }
 
-    /// <summary>What is expected: the last entry if it is repaired, else what the refusal must say.</summary>
+    /// <summary>Each fixture with its last index after repair, or else the expected error text.</summary>
     public static TheoryData<string, ulong, string> Damaged => new()
     {
         { "3.5.30-damaged-wal-torn-length", 206, "" },

@@ -8,10 +8,9 @@ public sealed class LogCrashTests
 {
     private static readonly LogOptions Small = new(SegmentBytes: 8192);
 
-    /// <summary>Whatever was said to be on disk is still there after a crash, and what is there is a prefix of what
-    /// was written: a record may be lost, but none may be lost from the middle, altered or made up. However a life
-    /// ends, by power loss at any moment (also while a log is being opened), by a failed write or sync, by kill or in
-    /// good order, and whatever was found once is found again.</summary>
+    /// <summary>After a crash, the WAL holds an unaltered prefix of the written records, including all synced records
+    /// and all records recovered earlier. This must hold after a power failure at any point (even during opening), a
+    /// failed write or sync, a kill, or a clean shutdown.</summary>
     [Theory]
     [Seeds(150)]
     public void A_crash_loses_only_records_nobody_was_promised(int seed)
@@ -29,7 +28,7 @@ public sealed class LogCrashTests
         log.Kill();
     }
 
-    /// <summary>The same life is crashed at each of its disk operations in turn.</summary>
+    /// <summary>Repeats the same workload, crashing at each disk operation in turn.</summary>
     [Fact]
     public void There_is_no_moment_at_which_a_crash_does_harm()
     {
@@ -51,7 +50,7 @@ public sealed class LogCrashTests
         }
 
         Assert.InRange(moments, 100, 1000);
-        Assert.InRange(repairs, 10, 1000); // else these crashes tore nothing
+        Assert.InRange(repairs, 10, 1000); // some crashes must tear a write
     }
 
     [Theory]
@@ -73,7 +72,7 @@ public sealed class LogCrashTests
             disk.Crash();
         if (log.PromisedCount > 0)
         {
-            log.Open(); // there is still no room
+            log.Open(); // the disk is still full
             log.Kill();
         }
 

@@ -4,8 +4,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Wal;
 
-/// <summary>Damage to what had been synced is never taken for the torn end of a log: the log is refused, or reads as
-/// if nothing had happened.</summary>
+/// <summary>Damage to synced data must never be mistaken for a torn tail. The WAL must either be rejected or yield
+/// unchanged contents.</summary>
 public sealed class LogDamageTests : IDisposable
 {
     private const string Wal = "/data/wal";
@@ -25,7 +25,7 @@ public sealed class LogDamageTests : IDisposable
         int refused = 0;
         for (int sector = 0; sector < lastBatch / SectorBytes; sector++)
             refused += IsRefused(log, bytes => bytes.AsSpan(sector * SectorBytes, SectorBytes).Clear()) ? 1 : 0;
-        Assert.InRange(refused, lastBatch / SectorBytes * 9 / 10, int.MaxValue); // but for sectors of zeros
+        Assert.InRange(refused, lastBatch / SectorBytes * 9 / 10, int.MaxValue); // some were already zero
     }
 
     [Fact]
@@ -51,8 +51,8 @@ public sealed class LogDamageTests : IDisposable
         IsRefused(log, bytes => bytes[at] ^= (byte)(1 << random.Next(8)));
     }
 
-    /// <summary>etcd's log has no marks of what was synced but the order of its records, so its last records may be
-    /// lost without a trace: here the last state and entry, and what shares their sectors.</summary>
+    /// <summary>etcd's WAL has no sync markers, so its last records can be lost undetectably. Here that affects the
+    /// last state and entry, and other records in the same sectors.</summary>
     [Fact]
     public void No_sector_of_etcds_log_can_be_lost_unnoticed_but_the_last()
     {
@@ -71,17 +71,18 @@ public sealed class LogDamageTests : IDisposable
         IsRefused(EtcdsLog(), bytes => bytes[at] ^= (byte)(1 << random.Next(8)));
     }
 
-    /// <summary>A length that leads past the end of the file is no torn write if the record says otherwise.</summary>
+    /// <summary>A length that points past the end of the file is not a torn write if the record's content contradicts
+    /// it.</summary>
     [Theory]
     [InlineData(0x04)]
     [InlineData(0x80)]
     public void A_length_that_grew_is_no_torn_end(byte bit)
     {
         byte[] log = EtcdsLog();
-        Assert.True(IsRefused(log, bytes => bytes[123_168 + 3] ^= bit)); // the last record's
+        Assert.True(IsRefused(log, bytes => bytes[123_168 + 3] ^= bit)); // the last record's length
     }
 
-    /// <summary>A sector is lost as a whole: a length alone is not.</summary>
+    /// <summary>A torn write loses whole sectors, never just a length field.</summary>
     [Fact]
     public void A_length_that_became_zero_is_no_torn_end() =>
         Assert.True(IsRefused(EtcdsLog(), bytes => bytes.AsSpan(123_168, 8).Clear()));
@@ -89,13 +90,13 @@ public sealed class LogDamageTests : IDisposable
     [Fact]
     public void A_hole_before_a_state_and_an_entry_that_skips_indexes_is_damage()
     {
-        // Entry 2 and its state are gone; what follows was written after they were synced.
+        // Entry 2 and its state are missing. The later records prove that they had been synced.
         byte[] log = Build(out int[] starts, Entry(1), State(1), Entry(2, bytes: 1024), State(2), Entry(3), State(3));
         byte[] holed = [.. log];
         Array.Clear(holed, starts[2], starts[3] - starts[2]);
         Assert.True(IsRefusedAsDamage(holed));
 
-        // Without that state, entry 3 may be of the same write.
+        // Without that state record, entry 3 could belong to the same torn write.
         log = Build(out starts, Entry(1), State(1), Entry(2, bytes: 1024), Entry(3), State(3));
         Array.Clear(log, starts[2], starts[3] - starts[2]);
         Assert.False(IsRefusedAsDamage(log));
@@ -119,7 +120,7 @@ public sealed class LogDamageTests : IDisposable
         Array.Clear(holed, starts[2], starts[3] - starts[2]);
         Assert.True(IsRefusedAsDamage(holed));
 
-        // The mark alone, at the very end, is enough: so a log ends that was closed in good order.
+        // The final sync marker of a cleanly closed WAL is enough to prove damage.
         log = Build(out starts, Entry(1), Entry(2, bytes: 1024), Checksum);
         Array.Clear(log, starts[1] + 512, 512);
         Assert.True(IsRefusedAsDamage(log));
@@ -166,7 +167,7 @@ public sealed class LogDamageTests : IDisposable
     private static Action<RecordBuffer> Snapshot(ulong index) =>
         records => records.AddSnapshot(new LogSnapshot(index, 1, new LogConfState([1], [], [], [], AutoLeave: false)));
 
-    /// <summary>A segment with these records and where each begins.</summary>
+    /// <summary>Builds a segment from the given records and returns their offsets.</summary>
     private static byte[] Build(out int[] starts, params Action<RecordBuffer>[] adders)
     {
         var records = new RecordBuffer();
@@ -201,7 +202,8 @@ public sealed class LogDamageTests : IDisposable
         }
     }
 
-    /// <summary>Whether the log is refused after the damage; if not, it must read as before.</summary>
+    /// <summary>Returns whether the damaged WAL is rejected. If it is not, asserts that its contents are unchanged.
+    /// </summary>
     private bool IsRefused(byte[] log, Action<byte[]> damage)
     {
         Write(log);
@@ -232,7 +234,8 @@ public sealed class LogDamageTests : IDisposable
         file.Sync();
     }
 
-    /// <summary>Some fifty writes, a clean end, and where the last write but one begins.</summary>
+    /// <summary>Builds a cleanly closed WAL of about fifty writes, and returns the offset of the second-to-last write.
+    /// </summary>
     private static byte[] OwnLog(out int lastBatch)
     {
         using var disk = new SimulatedDisk(new Random(1));

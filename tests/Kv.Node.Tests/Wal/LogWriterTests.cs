@@ -97,10 +97,10 @@ public sealed class LogWriterTests : IDisposable
         Assert.Equal(index, all.LastIndex);
         Assert.Equal(index, (ulong)all.Entries.Count);
 
-        // A segment's name says what it may hold first.
+        // A segment's name contains the first index that it can hold.
         Assert.Matches("^0000000000000002-[0-9a-f]{16}[.]wal$", names[2]);
         ulong first = Convert.ToUInt64(names[2][17..33], 16);
-        Assert.Equal(index + 1, first); // it was cut when the last entry had been written
+        Assert.Equal(index + 1, first); // the segment was cut after the last entry
     }
 
     [Fact]
@@ -131,8 +131,8 @@ public sealed class LogWriterTests : IDisposable
         Assert.Contains("earlier segments are missing", failure.Finding, StringComparison.Ordinal);
     }
 
-    /// <summary>The state is written when it changes, and again at the head of each segment, as those before it may
-    /// go; and the segment that a snapshot lies in stays, though the next entry is in another.</summary>
+    /// <summary>The hard state is repeated at the start of each segment, because earlier segments can be purged. The
+    /// segment with the snapshot record is kept, even if the next entry is in a later segment.</summary>
     [Fact]
     public void The_term_and_the_vote_outlive_the_segment_that_they_were_written_in()
     {
@@ -162,7 +162,8 @@ public sealed class LogWriterTests : IDisposable
         Assert.Equal(index, contents.LastIndex);
     }
 
-    /// <summary>Its indexes follow and its records are right; only the checksum it begins with tells.</summary>
+    /// <summary>The foreign segment has valid records and consecutive indexes. Only its initial checksum reveals the
+    /// mismatch.</summary>
     [Fact]
     public void A_segment_of_another_history_is_refused()
     {
@@ -226,8 +227,8 @@ public sealed class LogWriterTests : IDisposable
         Assert.Contains("readable only from there", failure.Finding, StringComparison.Ordinal);
     }
 
-    /// <summary>A crash came before the state that was to make it count, and afterwards the entries came after
-    /// all.</summary>
+    /// <summary>A crash happens between a snapshot record and the state record that commits it. After the restart, the
+    /// entries arrive through normal replication.</summary>
     [Fact]
     public void A_snapshot_that_never_counted_does_not_hide_entries_that_came_after_all()
     {
@@ -279,8 +280,8 @@ public sealed class LogWriterTests : IDisposable
         Assert.Throws<IOException>(writer.Close);
     }
 
-    /// <summary>What a reader needs to tell a torn write from damage: marks where a sync had been, entries before the
-    /// state, and no snapshot between entries of one write.</summary>
+    /// <summary>To distinguish a torn write from damage, the reader needs a marker after each sync, entries written
+    /// before the state, and no snapshot record between the entries of one write.</summary>
     [Fact]
     public void Each_write_begins_with_a_mark_and_a_clean_end_is_one()
     {
@@ -330,7 +331,7 @@ public sealed class LogWriterTests : IDisposable
         LogContents contents = LogReader.Read(_disk, Wal, default);
         Assert.InRange(contents.LastIndex, index, index + 1);
 
-        // There is no room for anything, yet it opens; and goes on once there is.
+        // The WAL must open on a full disk, and accept writes once there is space.
         LogWriter.Open(_disk, Wal, default, Small, out LogWriter again);
         _disk.CapacityBytes = long.MaxValue;
         again.AppendEntry(0, 1, contents.LastIndex + 1, "more"u8);
@@ -371,7 +372,7 @@ public sealed class LogWriterTests : IDisposable
         LogWriter.Create(_disk, Wal, Member, Small).Dispose();
     }
 
-    /// <summary>An append copies the entry's bytes into a buffer that is used again, and nothing else.</summary>
+    /// <summary>An append only copies the entry into a reused buffer.</summary>
     [Fact]
     public void Appending_allocates_nothing()
     {
@@ -396,7 +397,7 @@ public sealed class LogWriterTests : IDisposable
     private static IEnumerable<(int, ulong, ulong, int)> Shapes(LogContents contents) =>
         contents.Entries.Select(entry => (entry.Type, entry.Term, entry.Index, entry.Data.Length));
 
-    /// <summary>Writes until there are so many segments; returns the last index.</summary>
+    /// <summary>Writes until the WAL has the given number of segments. Returns the last index.</summary>
     private ulong Fill(int segments)
     {
         using var writer = LogWriter.Create(_disk, Wal, Member, Small);

@@ -3,8 +3,7 @@ using Kv.Store.Watching;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>A client's stream that knows what each of its watchers must be told, and checks each response against
-/// it.</summary>
+/// <summary>A watch stream that checks each response against the events that its watchers should receive.</summary>
 internal sealed class CheckedStream(WatchHub hub, MemoryStore store, WatchLimits limits)
 {
     private readonly List<CheckedWatcher> _watchers = [];
@@ -18,10 +17,11 @@ internal sealed class CheckedStream(WatchHub hub, MemoryStore store, WatchLimits
 
     public int Lost { get; private set; }
 
-    /// <summary>How many events its watchers were told.</summary>
+    /// <summary>The number of events that its watchers received.</summary>
     public long Told { get; private set; }
 
-    /// <summary>Those that the hub must count: also the lost, until they are cancelled.</summary>
+    /// <summary>The number of watchers that the hub should report. Compacted watchers count until they are cancelled.
+    /// </summary>
     public int WatcherCount => _watchers.Count(watcher => watcher.Id is not null);
 
     public void Create(WatchCreate request) => Ask(new CheckedWatcher(request, store, limits));
@@ -33,7 +33,7 @@ internal sealed class CheckedStream(WatchHub hub, MemoryStore store, WatchLimits
             Stream.Cancel(created[random.Next(created.Count)].Id!.Value);
     }
 
-    /// <summary>Breaks the stream, whatever was on its way, and resumes all watchers on a new one.</summary>
+    /// <summary>Closes the stream, dropping pending responses, and resumes all watchers on a new stream.</summary>
     public void Reconnect()
     {
         _client.Stream.Close();
@@ -77,7 +77,7 @@ internal sealed class CheckedStream(WatchHub hub, MemoryStore store, WatchLimits
 
     private void Check(WatchResponse response)
     {
-        // Only that history was compacted is told without a revision.
+        // Header revisions never decrease, except that a "compacted" response has no revision.
         Assert.True(response.Header.Revision >= _headerRevision || response.CompactRevision != 0);
         _headerRevision = Math.Max(_headerRevision, response.Header.Revision);
         if (response.Created)
@@ -104,7 +104,7 @@ internal sealed class CheckedStream(WatchHub hub, MemoryStore store, WatchLimits
             Lost++;
             told.OnLost(response);
             if (told.Request.WithPrevious)
-                Stream.Cancel(response.WatchId); // half of them; the others silence their stream
+                Stream.Cancel(response.WatchId); // cancel about half; the rest block progress responses
         }
         else if (response.Canceled)
         {

@@ -5,7 +5,7 @@ using Mvccpb;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>What one watcher must be told, found by looking through all changes there ever were.</summary>
+/// <summary>Computes the events that one watcher should receive by scanning the full history.</summary>
 internal sealed class CheckedWatcher(WatchCreate request, MemoryStore store, WatchLimits limits)
 {
     private readonly string _key = MemoryStore.Text(request.Range.Key);
@@ -16,10 +16,10 @@ internal sealed class CheckedWatcher(WatchCreate request, MemoryStore store, Wat
 
     public WatchCreate Request { get; private set; } = request;
 
-    /// <summary>Null until it is created, and once it is cancelled.</summary>
+    /// <summary>The watch ID. Null before creation and after cancellation.</summary>
     public long? Id { get; set; }
 
-    /// <summary>Nothing more may be told: cancelled, or what came next is compacted.</summary>
+    /// <summary>Whether the watcher was cancelled or compacted, so that it must receive nothing more.</summary>
     public bool IsOver { get; set; }
 
     public void OnCreated(long id, long revision)
@@ -29,7 +29,7 @@ internal sealed class CheckedWatcher(WatchCreate request, MemoryStore store, Wat
         _next = Request.StartRevision == 0 ? revision + 1 : Request.StartRevision;
     }
 
-    /// <summary>Asks anew from where it was, as a client does on a new stream.</summary>
+    /// <summary>Prepares to resume at the next revision, as a client does after reconnecting.</summary>
     public void Resume()
     {
         if (_next > 0)

@@ -6,9 +6,8 @@ using Mvccpb;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>A store that keeps all it was ever told and looks through all of it for every answer: too slow to use, too
-/// simple to be wrong. It publishes what changes as the real one does. Keys and values are text of one byte a
-/// character.</summary>
+/// <summary>A reference store that keeps every change and scans them all for each query. It is slow but obviously
+/// correct, and publishes changes like the real store. Keys and values are Latin-1 strings.</summary>
 internal sealed class MemoryStore : IHistory
 {
     private readonly List<Change> _changes = [];
@@ -18,14 +17,15 @@ internal sealed class MemoryStore : IHistory
 
     public IChangeSink? Sink { get; set; }
 
-    /// <summary>Told of changes before <see cref="Sink"/>, and also of those that it is not told of.</summary>
+    /// <summary>Receives each change before <see cref="Sink"/> does, including changes that are hidden from it.
+    /// </summary>
     public IChangeSink? Twin { get; set; }
 
     public long CurrentRevision { get; private set; } = 1;
 
     public long CompactRevision { get; private set; } = -1;
 
-    /// <summary>Called when a reader has looked at <see cref="CompactRevision"/> and is about to read.</summary>
+    /// <summary>Called after a reader has checked <see cref="CompactRevision"/> and before it reads.</summary>
     public Action? OnRead { get; set; }
 
     public IReadOnlyList<Change> Changes => _changes;
@@ -40,7 +40,7 @@ internal sealed class MemoryStore : IHistory
 
     public void Delete(string key, string rangeEnd = "") => Write(() => DeleteInside(key, rangeEnd));
 
-    /// <summary>Does what calls <see cref="PutInside"/> and <see cref="DeleteInside"/> as one revision.</summary>
+    /// <summary>Groups calls to <see cref="PutInside"/> and <see cref="DeleteInside"/> into one revision.</summary>
     public void Write(Action operations)
     {
         _changing.Clear();
@@ -87,7 +87,7 @@ internal sealed class MemoryStore : IHistory
 
     public void Compact(long revision) => CompactRevision = revision;
 
-    /// <summary>Changes the revision as if a snapshot from elsewhere had come; nothing is published.</summary>
+    /// <summary>Writes a revision without publishing it, as if it had arrived in a snapshot.</summary>
     public void WriteUnseen(Action operations)
     {
         IChangeSink? sink = Sink;
@@ -122,7 +122,7 @@ internal sealed class MemoryStore : IHistory
             _lastGiven = revision;
             bytes += change.KeyValue.Length;
             if (revision >= CompactRevision)
-                sink.Add(change); // what lies below may have been removed already
+                sink.Add(change); // older revisions may already be deleted
         }
 
         return end;

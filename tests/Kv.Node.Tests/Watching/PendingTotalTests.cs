@@ -4,8 +4,8 @@ namespace Kv.Node.Tests.Watching;
 
 public sealed class PendingTotalTests
 {
-    /// <summary>Consumers that do not read are each allowed a little, and together no more than all may keep; when they
-    /// read at last, none has missed anything.</summary>
+    /// <summary>Each stalled stream may buffer a little, but the total stays within the global limit. No events are
+    /// missing when they resume reading.</summary>
     [Fact]
     public void Slow_streams_together_keep_no_more_than_all_may()
     {

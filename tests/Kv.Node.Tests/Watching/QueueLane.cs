@@ -2,7 +2,7 @@ using Kv.Storage;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>A lane that does its work when the test says so.</summary>
+/// <summary>A lane that runs its work only when the test calls it.</summary>
 internal sealed class QueueLane : ILane
 {
     private const int TurnsMax = 100_000;

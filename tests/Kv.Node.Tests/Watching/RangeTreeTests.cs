@@ -7,7 +7,7 @@ public sealed class RangeTreeTests
 {
     private const int KeysMax = 40;
 
-    /// <summary>Against a list that is looked through from end to end.</summary>
+    /// <summary>Compares the tree with a linear scan of a list.</summary>
     [Theory]
     [Seeds(100)]
     public void Finds_each_range_that_the_key_lies_in_and_no_other(int seed)

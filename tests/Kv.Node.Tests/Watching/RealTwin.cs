@@ -7,8 +7,7 @@ using Mvccpb;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>The real store, which does what the one in memory has done. Its lanes get on with their work whenever
-/// chance lets them.</summary>
+/// <summary>Mirrors the in-memory store's changes into a real store, whose lanes run at random times.</summary>
 internal sealed class RealTwin(int seed) : IHistory, IChangeSink, IDisposable
 {
     private readonly StoreWorld _world = new(seed);
@@ -36,7 +35,7 @@ internal sealed class RealTwin(int seed) : IHistory, IChangeSink, IDisposable
 
     public void Compact(long revision)
     {
-        _world.Apply(new CompactionRequest { Revision = revision }); // refused if it was there before
+        _world.Apply(new CompactionRequest { Revision = revision }); // fails if already compacted
         Work();
     }
 

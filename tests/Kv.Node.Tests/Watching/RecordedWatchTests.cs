@@ -6,9 +6,8 @@ using Kv.Store.Watching;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>What a real etcd 3.7.1 answered on raw Watch streams, scenario after scenario on one store. Left out are
-/// those about time (39 to 41; see the transcript of progress), about gRPC itself (38) and about tokens (43 to
-/// 47).</summary>
+/// <summary>Replays Watch scenarios recorded from a real etcd 3.7.1, in order and on one store. It skips those about
+/// gRPC itself (38), timing (39 to 41; see the progress transcript) and tokens (43 to 47).</summary>
 public sealed class RecordedWatchTests
 {
     private static readonly string File = Path.GetFullPath(
@@ -33,7 +32,7 @@ public sealed class RecordedWatchTests
         Assert.Equal(37, played);
     }
 
-    /// <summary>The rights are those of the scenario's user: the key "ok", and all that begin with "p/".</summary>
+    /// <summary>The scenario's user may read the key "ok" and the prefix "p/".</summary>
     [Fact]
     public void Refuses_by_the_range_that_would_be_watched()
     {
@@ -100,7 +99,7 @@ public sealed class RecordedWatchTests
         return JsonFormatter.Default.Format(response);
     }
 
-    /// <summary>Puts <c>{"$b64_repeat": ["a", 3]}</c> out in full.</summary>
+    /// <summary>Expands shorthand such as <c>{"$b64_repeat": ["a", 3]}</c>.</summary>
     private static JsonNode Expand(JsonNode node)
     {
         if (node is JsonArray array)

@@ -4,7 +4,7 @@ using Kv.Store.Watching;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>A store that understands the calls of the recorded scenarios, and the stream they are played on.</summary>
+/// <summary>A store and a watch stream for replaying the recorded scenarios.</summary>
 internal sealed class RecordedWorld
 {
     private readonly MemoryStore _store = new();
@@ -83,7 +83,7 @@ internal sealed class RecordedWorld
         }
     }
 
-    /// <summary>What scenario 24 calls "put s0..s2, put s0, delete s1".</summary>
+    /// <summary>The step "put s0..s2, put s0, delete s1" of scenario 24.</summary>
     public void PutAndDeleteSomeKeys()
     {
         foreach (int number in (int[])[0, 1, 2])
@@ -92,7 +92,7 @@ internal sealed class RecordedWorld
         _store.Delete("s1");
     }
 
-    /// <summary>Scenarios that wait do so for all leases to end.</summary>
+    /// <summary>Replaces the waits in the scenarios, which only wait for all leases to expire.</summary>
     public void ExpireLeases()
     {
         foreach (long lease in _leases.Keys.ToList())

@@ -3,7 +3,7 @@ using Kv.Storage;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>A lane that is a thread.</summary>
+/// <summary>A lane with its own thread.</summary>
 internal sealed class ThreadLane : ILane, IDisposable
 {
     private readonly BlockingCollection<Action> _work = [];

@@ -4,7 +4,7 @@ using Kv.Store.Watching;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>The consumer of one stream: reads when told to, and parses what it reads with the generated code.</summary>
+/// <summary>Reads one watch stream on demand and parses the responses with the generated protobuf code.</summary>
 internal sealed class WatchClient
 {
     private readonly ArrayBufferWriter<byte> _buffer = new();
@@ -13,7 +13,7 @@ internal sealed class WatchClient
 
     public WatchStream Stream { get; }
 
-    /// <summary>How often it was told that there is something to read.</summary>
+    /// <summary>The number of times the hub signalled that responses are ready.</summary>
     public int WakeCount { get; private set; }
 
     public List<WatchResponse> Received { get; } = [];
@@ -34,7 +34,7 @@ internal sealed class WatchClient
         return response;
     }
 
-    /// <summary>Reads all there is.</summary>
+    /// <summary>Reads all pending responses.</summary>
     public List<WatchResponse> ReadAll()
     {
         var read = new List<WatchResponse>();

@@ -10,8 +10,8 @@ public sealed class WatchCostTests
     private const int Batches = 200;
     private const int RevisionsInBatch = 20;
 
-    /// <summary>A hundred streams watch one prefix. What an event costs in memory is its bytes, once; to give it to one
-    /// more watcher costs next to nothing.</summary>
+    /// <summary>A hundred streams watch one prefix. Each event's bytes must be allocated once, with almost no extra
+    /// cost per watcher.</summary>
     [Fact]
     public void An_event_is_encoded_once_for_all_its_watchers()
     {
@@ -29,7 +29,7 @@ public sealed class WatchCostTests
         for (int batch = 0; batch < 2 * Batches; batch++)
         {
             if (batch == Batches)
-                before = GC.GetAllocatedBytesForCurrentThread(); // all that grows has grown
+                before = GC.GetAllocatedBytesForCurrentThread(); // the warm-up is done
             for (int published = 0; published < RevisionsInBatch; published++)
             {
                 revision++;
@@ -45,7 +45,7 @@ public sealed class WatchCostTests
         long perEvent = (GC.GetAllocatedBytesForCurrentThread() - before) / (Batches * RevisionsInBatch);
         Assert.Equal(2L * Batches * RevisionsInBatch * Watchers, hub.Counters.Events);
 
-        // The event's array and the key made here; a hundred watchers share what else there is.
+        // Allow for the event's array, the key that this test creates, and one byte per watcher.
         Assert.InRange(perEvent, 256, 256 + 64 + Watchers);
     }
 

@@ -4,9 +4,9 @@ namespace Kv.Node.Tests.Watching;
 
 public sealed class WatchModelTests
 {
-    /// <summary>Each watcher is told every change of its range exactly once and in order, whole revisions together, and
-    /// never a change that a progress notice had said was passed; unless what it should get next is compacted, and
-    /// then it is told that.</summary>
+    /// <summary>Each watcher must receive every change in its range exactly once, in order, with each revision's events
+    /// together. No event may follow a progress notification that covered its revision. If the next revision is
+    /// compacted, the watcher must be notified of that instead.</summary>
     [Theory]
     [Seeds(25)]
     public void Every_watcher_is_told_each_change_once_and_in_order(int seed)
@@ -19,8 +19,8 @@ public sealed class WatchModelTests
         }
     }
 
-    /// <summary>The same with the real store and its page file, whose batches are written and whose compactions run at
-    /// any moment.</summary>
+    /// <summary>The same test with the real store and page file, whose commits and compactions run at random times.
+    /// </summary>
     [Theory]
     [Seeds(8)]
     public void The_real_store_tells_its_history_as_it_was(int seed)
@@ -33,7 +33,8 @@ public sealed class WatchModelTests
         }
     }
 
-    /// <summary>Beside each "never", that the world does anything at all.</summary>
+    /// <summary>Checks that the random runs have real activity, so that the checks above do not pass trivially.
+    /// </summary>
     [Fact]
     public void The_world_is_busy()
     {

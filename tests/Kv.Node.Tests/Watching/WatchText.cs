@@ -36,7 +36,7 @@ internal static class WatchText
             : $"[{told.Kv.ModRevision} put {told.Kv.Key.ToStringUtf8()}={Value(told.Kv)}{was}]";
     }
 
-    // Long values are many times one letter.
+    // Long values repeat one letter, and are abbreviated as in "v*100".
     private static string Value(KeyValue keyValue)
     {
         string value = keyValue.Value.ToStringUtf8();

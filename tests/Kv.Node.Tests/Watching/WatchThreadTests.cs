@@ -10,8 +10,8 @@ public sealed class WatchThreadTests
     private const int Readers = 6;
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
-    /// <summary>One thread changes, another is the hub's lane, and readers wait to be woken. Whatever the threads do,
-    /// each reader gets every revision once and in order, and none sleeps through the last.</summary>
+    /// <summary>A writer, the hub's lane and the readers run on separate threads. Each reader must get every revision
+    /// once and in order, with no lost wake-ups.</summary>
     [Fact]
     public async Task Readers_on_threads_of_their_own_miss_nothing()
     {

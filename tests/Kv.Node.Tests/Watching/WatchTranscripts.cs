@@ -6,8 +6,8 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>The rules of watching, played against a store in memory. After each command the hub does all its work and
-/// every stream reads what it has, except those told to <c>pause</c>.</summary>
+/// <summary>Transcript tests of watches on an in-memory store. After each command, the hub runs until idle, and every
+/// stream reads its responses unless it was stopped with <c>pause</c>.</summary>
 public sealed class WatchTranscripts
 {
     private readonly MemoryStore _store = new();
@@ -148,7 +148,7 @@ public sealed class WatchTranscripts
     private static Func<WatchRange, string?>? Refusal(Command command) =>
         command.Has("refused") ? range => $"no right to {range.Key.Length} bytes of key" : null;
 
-    // "v*100" is a hundred times v.
+    // "v*100" means "v" repeated 100 times.
     private static string Value(string text) =>
         text.Split('*') is [var letter, var count]
             ? new string(letter[0], int.Parse(count, CultureInfo.InvariantCulture))

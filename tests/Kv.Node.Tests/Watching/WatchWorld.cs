@@ -3,9 +3,9 @@ using Kv.Store.Watching;
 
 namespace Kv.Node.Tests.Watching;
 
-/// <summary>A store, a hub and clients in one thread, driven by chance: things change, watchers come and go, consumers
-/// read or do not, streams break and are opened anew, history is compacted at any moment and the hub's lane runs when
-/// it pleases. What each watcher is told is checked response by response against all that ever changed.</summary>
+/// <summary>A randomized, single-threaded test of the watch hub. It interleaves writes, compactions, watcher creation
+/// and cancellation, slow reads, reconnects and the hub's own work. Every response is checked against the full history.
+/// </summary>
 internal sealed class WatchWorld : IDisposable
 {
     private static readonly string[] KeyNames = ["a", "b", "c", "d", "e", "f"];
@@ -18,8 +18,7 @@ internal sealed class WatchWorld : IDisposable
     private readonly List<CheckedStream> _streams = [];
     private TimeSpan _now;
 
-    /// <param name="isReal">Whether the hub is told by the real store and reads its history, which then does all that
-    /// the one in memory does.</param>
+    /// <param name="isReal">Whether the hub uses a real store, which mirrors the in-memory one.</param>
     public WatchWorld(int seed, bool isReal = false)
     {
         _random = new Random(seed);
@@ -59,7 +58,7 @@ internal sealed class WatchWorld : IDisposable
             Step();
     }
 
-    /// <summary>Lets everyone read to the end; then every watcher must have been told all.</summary>
+    /// <summary>Drains all streams, then checks that every watcher has received all its events.</summary>
     public void Settle()
     {
         for (int turn = 0; turn < 1000; turn++)

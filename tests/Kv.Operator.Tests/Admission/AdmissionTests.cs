@@ -5,8 +5,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Admission;
 
-/// <summary>What the definitions refuse, before any operator sees it: the message names the field and says what would
-/// do.</summary>
+/// <summary>Tests CRD validation in the API server. Each error must name the field and the acceptable values.
+/// </summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<ApiServerFixture>
 {
@@ -22,7 +22,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
 
     private static readonly string LongText = new('a', 600);
 
-    /// <summary>A specification, and all that the refusal has to say.</summary>
+    /// <summary>Invalid specs, with the text that each error must contain.</summary>
     public static TheoryData<string, string[]> Wrong => new()
     {
         { "{ replicas: 0 }", ["spec.replicas", "greater than or equal to 1"] },
@@ -66,7 +66,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
         { "{ defragmentation: { threshold: much } }", ["spec.defragmentation.threshold", "should match"] },
     };
 
-    /// <summary>The same of certificates, and of where and how pods run.</summary>
+    /// <summary>Invalid TLS, scheduling and pod settings.</summary>
     public static TheoryData<string, string[]> WrongSurroundings => new()
     {
         { "{ tls: { client: { issuer: Vault } } }", ["spec.tls.client.issuer", "\"Operator\"", "\"Secret\""] },
@@ -134,7 +134,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
             ["spec.destination.s3.bucket", "Required value"] },
     };
 
-    /// <summary>What an existing cluster may not become.</summary>
+    /// <summary>Forbidden updates to an existing cluster.</summary>
     public static TheoryData<string, string, string> WrongChanges => new()
     {
         { "{ storage: { storageClassName: a } }", "{ storage: { storageClassName: b } }",
@@ -244,7 +244,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
         Assert.Contains("spec.image and spec.version cannot both be set", said[2], StringComparison.Ordinal);
     }
 
-    /// <summary>The base with other fields laid over its specification.</summary>
+    /// <summary>The base cluster with the given fields merged into its spec.</summary>
     private static JsonObject Cluster(string spec)
     {
         JsonObject cluster = YamlReader.Read(Base)[0];

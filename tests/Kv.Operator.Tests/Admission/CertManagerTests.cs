@@ -9,8 +9,7 @@ using Kv.Operator.Trust;
 
 namespace Kv.Operator.Tests.Admission;
 
-/// <summary>Certificates by cert-manager, whose part is played by the test: it issues what Certificates ask for.
-/// </summary>
+/// <summary>Tests the cert-manager integration. The test itself acts as cert-manager.</summary>
 [Collection(PatientCollection.Name)]
 public sealed class CertManagerTests(ScenarioSite site)
 {
@@ -94,7 +93,7 @@ public sealed class CertManagerTests(ScenarioSite site)
     private static bool Says(V1KvCluster cluster, string text) =>
         cluster.Status.Message?.Contains(text, StringComparison.Ordinal) == true;
 
-    /// <summary>Plays cert-manager: a Secret for every Certificate that has none.</summary>
+    /// <summary>Acts as cert-manager: creates a Secret for each Certificate that has none.</summary>
     internal static async Task IssueAsync(ScenarioSite site, IssuedCertificate authority, CancellationToken stop)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
@@ -112,7 +111,7 @@ public sealed class CertManagerTests(ScenarioSite site)
         }
         catch (OperationCanceledException)
         {
-            // It has done its part.
+            // Stopped.
         }
     }
 

@@ -12,17 +12,17 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Admission;
 
-/// <summary>The rules that the operator is installed with are what it needs and no more: the API server of the sandbox
-/// holds it to them, and hears everything that it asks for in the life of a cluster with all the trimmings.</summary>
+/// <summary>Checks that the operator's RBAC rules are sufficient and minimal. The sandbox API server enforces them and
+/// records every request over the life of a cluster that uses all features.</summary>
 public sealed class RightsTests : IAsyncLifetime
 {
     private const string Account = "kv-operator";
     private const string User = $"system:serviceaccount:{Account}:{Account}";
     private const string Space = "data";
 
-    /// <summary>The first is asked for by an admission plugin that some API servers have, and the sandbox has not; the
-    /// second where a pod cannot be scheduled to its volume, the last where a claim names no storage class and is not
-    /// bound.</summary>
+    /// <summary>Permissions that this test cannot exercise. The finalizers rules are for an admission plugin that the
+    /// sandbox lacks. Nodes and volumes are read if a pod cannot be scheduled near its volume. Storage classes are
+    /// listed if an unbound claim names none.</summary>
     private static readonly (string Verb, string Group, string Resource)[] OfOtherPlaces =
     [
         ("update", "kvoperator.io", "kvclusters/finalizers"), ("update", "kvoperator.io", "kvsnapshots/finalizers"),
@@ -34,10 +34,10 @@ public sealed class RightsTests : IAsyncLifetime
     private static readonly (string Verb, string Group, string Resource)[] OfFinalizers =
         [("create", "kvoperator.io", "kvclusters"), ("patch", "kvoperator.io", "kvclusters")];
 
-    /// <summary>Asked for where cert-manager is the issuer: see <see cref="CertManagerTests"/>.</summary>
+    /// <summary>Needed only if cert-manager is the issuer; see <see cref="CertManagerTests"/>.</summary>
     private static readonly string[] OfCertManager = ["certificates"];
 
-    /// <summary>What the operator can do without, where it may only look at some namespaces.</summary>
+    /// <summary>Cluster-scoped resources, which are optional for a namespace-scoped operator.</summary>
     private static readonly string[] OfTheWholeCluster =
         ["nodes", "persistentvolumes", "storageclasses", "namespaces", "customresourcedefinitions"];
 
@@ -108,7 +108,8 @@ public sealed class RightsTests : IAsyncLifetime
     private void Hear(AccessQuestion question, bool isAllowed) => _heard.AddOrUpdate(
         (question.Verb, question.Group, question.Resource), isAllowed, (_, before) => before && isAllowed);
 
-    /// <summary>A cluster with all that the operator makes objects for, from its first member to its end.</summary>
+    /// <summary>Runs the whole lifecycle of a cluster that uses every kind of object that the operator creates.
+    /// </summary>
     private async Task LiveAsync(OperatorRun run)
     {
         string path = ObjectPath.Of("kvoperator.io/v1", "kvclusters", Space);
@@ -126,7 +127,7 @@ public sealed class RightsTests : IAsyncLifetime
         await _sandbox.Client.CreateAsync(path, cluster);
         await UntilReadyAsync(path, run);
 
-        // One that begins with a snapshot, for which it looks.
+        // Bootstrapping from a snapshot makes the operator read a KvSnapshot.
         JsonObject copy = Object("kvoperator.io/v1", "KvCluster", "copy");
         copy["spec"] = JsonFields.ParseObject(
             """{ "replicas": 1, "bootstrap": { "fromSnapshot": { "name": "none" } } }""");
@@ -149,7 +150,7 @@ public sealed class RightsTests : IAsyncLifetime
 
         await LiveWithSnapshotsAsync(path, run);
 
-        // What is done again is the same event, which is counted up and not written anew.
+        // Repeating an action patches the existing event's count instead of creating an event.
         await ChangeAsync(path, """{ "spec": { "options": { "logLevel": "Error" } } }""");
         await UntilReadyAsync(path, run);
         await UntilHeardAsync(run, ("patch", "events.k8s.io", "events"));
@@ -159,7 +160,7 @@ public sealed class RightsTests : IAsyncLifetime
         await UntilHeardAsync(run, ("delete", "", "persistentvolumeclaims"));
     }
 
-    /// <summary>One snapshot of a schedule takes the place of another.</summary>
+    /// <summary>Runs a schedule until one snapshot replaces another.</summary>
     private async Task LiveWithSnapshotsAsync(string path, OperatorRun run)
     {
         JsonObject claim = Object("v1", "PersistentVolumeClaim", "backups");
@@ -244,7 +245,7 @@ public sealed class RightsTests : IAsyncLifetime
     private static IReadOnlyList<JsonObject> Manifests() => YamlReader.Read(
         File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Manifests", "operator.yaml")));
 
-    /// <summary>The same rules for one namespace, without what belongs to no namespace.</summary>
+    /// <summary>Converts the ClusterRole to a Role, without the cluster-scoped resources.</summary>
     private static IEnumerable<JsonObject> Namespaced(JsonObject clusterRole)
     {
         JsonObject role = Object("rbac.authorization.k8s.io/v1", "Role", Account);

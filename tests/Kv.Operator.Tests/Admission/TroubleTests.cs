@@ -6,8 +6,9 @@ using Kv.Operator.Tests.Scenarios;
 
 namespace Kv.Operator.Tests.Admission;
 
-/// <summary>Specifications that no schema can refuse and that yet cannot be met, and objects in the way: the status
-/// says so within half a minute, nothing that is not ours is touched, and all is well when the cause is gone.</summary>
+/// <summary>Tests conflicting objects and specs that pass validation but cannot be met. The status must report the
+/// problem within 30 seconds, other owners' objects must stay untouched, and the cluster must recover once the cause is
+/// fixed.</summary>
 [Collection(PatientCollection.Name)]
 public sealed class TroubleTests(ScenarioSite site)
 {

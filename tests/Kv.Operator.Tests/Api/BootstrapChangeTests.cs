@@ -5,7 +5,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Api;
 
-/// <summary>A cluster begins once, so what it begins with is said when it is made, whole, and stays as it is.</summary>
+/// <summary>A cluster bootstraps only once, so its bootstrap source must be complete at creation and cannot change.
+/// </summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixture<ApiServerFixture>
 {

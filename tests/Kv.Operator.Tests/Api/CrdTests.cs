@@ -33,7 +33,7 @@ public sealed class CrdTests
         JsonObject expected = KubernetesJson.SerializeToNode(meant).AsObject();
         expected.Remove("status");
 
-        // The reader knows numbers by their looks, so 1.0 and 1 are compared as text.
+        // The YAML reader infers number types from their form, so compare as text to distinguish 1.0 from 1.
         Assert.Equal(expected.ToJsonString(), read.ToJsonString());
     }
 
@@ -78,7 +78,7 @@ public sealed class CrdTests
         }
     }
 
-    /// <summary>What is handed on to pods is checked there.</summary>
+    /// <summary>Fields that are copied into pods are validated there.</summary>
     private static bool IsKubernetesOwn(string path) => path.Contains(".resources.", StringComparison.Ordinal);
 
     private static string Folder([CallerFilePath] string test = "") =>

@@ -5,8 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Api;
 
-/// <summary>Members serve with TLS or without: a cluster cannot be rolled from one to the other, and so the change is
-/// refused before anything is touched.</summary>
+/// <summary>TLS cannot be switched on or off by a rolling update, so the API server rejects that change.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class TlsChangeTests(ApiServerFixture server) : IClassFixture<ApiServerFixture>
 {

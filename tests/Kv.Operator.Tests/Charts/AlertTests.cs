@@ -6,11 +6,11 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>The alerts, judged by Prometheus' own tool: expressions that it reads, that fire when they should and not
-/// otherwise, each with a runbook, and made of figures that are there.</summary>
+/// <summary>Checks the alerts with promtool. Each must parse, fire only when it should, have a runbook, and use metrics
+/// that exist.</summary>
 public sealed partial class AlertTests : IDisposable
 {
-    /// <summary>Of Kubernetes itself, not ours.</summary>
+    /// <summary>Metrics exported by Kubernetes components.</summary>
     internal static IReadOnlyList<string> OfOthers { get; } =
     [
         "kubelet_volume_stats_available_bytes", "kubelet_volume_stats_capacity_bytes",
@@ -75,7 +75,7 @@ public sealed partial class AlertTests : IDisposable
         Assert.All(rules, rule => Assert.Equal("storage", rule.Text("labels", "team")));
     }
 
-    /// <summary>A figure that nobody tells is an alert that never fires and a panel that stays empty.</summary>
+    /// <summary>A missing metric means an alert that never fires or an empty panel.</summary>
     [Fact]
     public async Task Alerts_and_dashboards_are_made_of_figures_that_are_told()
     {
@@ -97,7 +97,7 @@ public sealed partial class AlertTests : IDisposable
         Assert.All(used, name => Assert.Contains($"\"{name}\"", sources, StringComparison.Ordinal));
     }
 
-    /// <summary>The figures that an expression is made of.</summary>
+    /// <summary>The metric names in an expression.</summary>
     internal static IEnumerable<string> FiguresOf(string expression) =>
         Figure().Matches(expression).Select(match => match.Value);
 
@@ -107,8 +107,7 @@ public sealed partial class AlertTests : IDisposable
         _folder.Dispose();
     }
 
-    /// <summary>Writes the rules as files that Prometheus reads without an operator of its own, one of them without
-    /// annotations.</summary>
+    /// <summary>Writes the alerts as plain Prometheus rule files, including a copy without annotations.</summary>
     private async Task<JsonObject[]> WriteRulesAsync()
     {
         JsonObject[] groups =
@@ -136,7 +135,7 @@ public sealed partial class AlertTests : IDisposable
         + "_[a-z_]+")]
     private static partial Regex Figure();
 
-    /// <summary>What a histogram's series end in.</summary>
+    /// <summary>Matches the suffixes of histogram series.</summary>
     [GeneratedRegex("_(bucket|sum|count)$")]
     private static partial Regex Suffix();
 }

@@ -6,8 +6,7 @@ using Kv.Sandbox.Kubelet;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>What the charts render is what an API server takes: every object of every value set is sent to one that
-/// checks it and keeps nothing.</summary>
+/// <summary>Sends every object rendered from every values file to an API server as a dry run.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class AppliedTests(ApiServerFixture api) : IClassFixture<ApiServerFixture>, IDisposable
 {
@@ -87,7 +86,7 @@ public sealed class AppliedTests(ApiServerFixture api) : IClassFixture<ApiServer
         }
         catch (ApiFaultException fault) when (fault.Reason == "AlreadyExists")
         {
-            // Another value set was here before.
+            // Already created for another values file.
         }
     }
 

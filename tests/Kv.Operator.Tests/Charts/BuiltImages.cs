@@ -6,9 +6,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>Both images, built once for all tests by the very lines of the README, in a storage of their own, and
-/// unpacked where they are looked into. <c>KV_IMAGE_STORAGE</c> names a folder where the storage, and with it the
-/// layers, is kept for the next time.</summary>
+/// <summary>Builds both images once for all tests, with the README's commands and in separate container storage. Set
+/// <c>KV_IMAGE_STORAGE</c> to a folder to cache the layers between runs.</summary>
 public sealed class BuiltImages : IAsyncLifetime
 {
     private const string Registry = "localhost";
@@ -22,7 +21,7 @@ public sealed class BuiltImages : IAsyncLifetime
 
     private string Storage => Kept ?? _own.Path;
 
-    /// <summary>What an image says of itself to whoever starts it.</summary>
+    /// <summary>The image's runtime configuration.</summary>
     internal async Task<JsonObject> InspectAsync(string name)
     {
         JsonObject found = JsonFields.ParseObject(
@@ -30,7 +29,7 @@ public sealed class BuiltImages : IAsyncLifetime
         return found.Map("Docker", "config") ?? [];
     }
 
-    /// <summary>The folder with the files of an image.</summary>
+    /// <summary>Mounts an image and returns its root directory.</summary>
     internal async Task<string> MountAsync(string name)
     {
         if (_mounted.TryGetValue(name, out string? known))
@@ -39,9 +38,9 @@ public sealed class BuiltImages : IAsyncLifetime
         return _mounted[name] = (await Tool.RunAsync(Buildah("mount", container.Trim()), Patience)).Trim();
     }
 
-    /// <summary>A command of an image: not as root, on a root that cannot be written.</summary>
-    /// <param name="root">The files of the image.</param>
-    /// <param name="data">The volume of its data; null for an image that has none.</param>
+    /// <summary>Builds a command that runs in an image as non-root, with a read-only root file system.</summary>
+    /// <param name="root">The image's root directory.</param>
+    /// <param name="data">The data volume; null if the image has none.</param>
     internal static ProcessStartInfo Command(string root, string? data, params string[] command)
     {
         string volume = data is null ? "" : $"mount --bind {data} {root}/var/lib/kv";
@@ -58,7 +57,7 @@ public sealed class BuiltImages : IAsyncLifetime
         return new ProcessStartInfo("unshare", ["--mount", "/bin/sh", "-c", script, "sh", .. command]);
     }
 
-    /// <summary>Starts such a command, to be read from and killed.</summary>
+    /// <summary>Starts a command in an image. The caller reads its output and kills it.</summary>
     internal static Process Start(string root, string data, params string[] command)
     {
         ProcessStartInfo start = Command(root, data, command);

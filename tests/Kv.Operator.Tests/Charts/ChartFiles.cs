@@ -21,7 +21,7 @@ internal static class ChartFiles
             .Select(path => Path.GetRelativePath(Folder, path)).Order(StringComparer.Ordinal),
     ];
 
-    /// <summary>The chart that a value set is of.</summary>
+    /// <summary>The chart that a values file belongs to.</summary>
     public static string ChartOf(string valueSet) => Path.Combine(Folder, valueSet.Split('/')[0]);
 
     private static string HereIs([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;

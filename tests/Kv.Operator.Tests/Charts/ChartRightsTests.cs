@@ -3,8 +3,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>The chart gives the operator the rules that <see cref="Admission.RightsTests"/> finds to be what it needs,
-/// each where it is needed, and none besides.</summary>
+/// <summary>The chart must grant exactly the RBAC rules verified by <see cref="Admission.RightsTests"/>, each in the
+/// right scope.</summary>
 public sealed class ChartRightsTests : IDisposable
 {
     private static readonly string[] OfNoNamespace =
@@ -86,7 +86,7 @@ public sealed class ChartRightsTests : IDisposable
     private static string Place(JsonObject value, string? kind, string? name) =>
         $"{kind} {value.Text("metadata", "namespace")}/{name}";
 
-    /// <summary>Roles of the operator, not those that are added to view and edit.</summary>
+    /// <summary>The operator's own roles, excluding those aggregated into view and edit.</summary>
     private static IEnumerable<JsonObject> Roles(IEnumerable<JsonObject> rendered) => rendered.Where(each =>
         each.Text("kind") is "Role" or "ClusterRole"
         && !each.Pairs("metadata", "labels").Any(pair => pair.Key.Contains("aggregate-to", StringComparison.Ordinal)));

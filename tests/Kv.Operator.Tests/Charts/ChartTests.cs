@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>What the charts make of values, and what they refuse, by the real helm.</summary>
+/// <summary>Tests chart rendering and values validation with the real helm.</summary>
 public sealed class ChartTests : IDisposable
 {
     private readonly Helm _helm = new();
@@ -71,7 +71,7 @@ public sealed class ChartTests : IDisposable
         Assert.Contains("set fullnameOverride", said, StringComparison.Ordinal);
     }
 
-    /// <summary>The image, an address and the like are the operator's flags: each is one that it knows.</summary>
+    /// <summary>Values such as the image and addresses become flags, which the operator must recognize.</summary>
     [Theory]
     [MemberData(nameof(ValueSets))]
     public async Task The_operator_knows_all_flags_that_it_is_given(string valueSet)
@@ -114,8 +114,7 @@ public sealed class ChartTests : IDisposable
         }
     }
 
-    /// <summary>What a newer version of the chart calls itself must not be part of what pods are chosen by: that
-    /// cannot be changed.</summary>
+    /// <summary>Selectors are immutable, so they must not contain the chart's version.</summary>
     [Theory]
     [MemberData(nameof(ValueSets))]
     public async Task Pods_are_chosen_by_what_never_changes(string valueSet)
@@ -158,7 +157,7 @@ public sealed class ChartTests : IDisposable
         Assert.Contains("--default-version=3.7.0", container.Texts("args"));
     }
 
-    /// <summary>As with GitHub's, whose repositories are below their owner.</summary>
+    /// <summary>GitHub's registry, for example, puts repositories under their owner's name.</summary>
     [Fact]
     public async Task A_registry_may_have_a_path()
     {
@@ -198,7 +197,7 @@ public sealed class ChartTests : IDisposable
         };
     }
 
-    /// <summary>With TLS a cluster may have nothing to say but that it has it.</summary>
+    /// <summary>TLS can be enabled with an empty object.</summary>
     [Theory]
     [InlineData("{}", "http")]
     [InlineData("""{"tls":{"peer":{}}}""", "http")]
@@ -212,7 +211,7 @@ public sealed class ChartTests : IDisposable
         Assert.Contains($" reach it at {scheme}://store.default.svc:2379,", said, StringComparison.Ordinal);
     }
 
-    /// <summary>Variables are never there twice: an API server refuses that.</summary>
+    /// <summary>Also checks for duplicate environment variables, which the API server rejects.</summary>
     [Theory]
     [InlineData("default", "service.namespace=$(POD_NAMESPACE),k8s.namespace.name=$(POD_NAMESPACE)", false)]
     [InlineData("extras", "k8s.pod.name=$(POD_NAME),team=storage", true)]

@@ -3,7 +3,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>Dashboards that Grafana can load, and that name no data source of their own.</summary>
+/// <summary>Dashboards must load in Grafana and must not hard-code a data source.</summary>
 public sealed class DashboardTests : IDisposable
 {
     private readonly Helm _helm = new();
@@ -13,7 +13,7 @@ public sealed class DashboardTests : IDisposable
 
     private static string Folder => Path.Combine(ChartFiles.Operator, "files", "dashboards");
 
-    /// <summary>What all panels ask Prometheus.</summary>
+    /// <summary>The PromQL expressions of all panels.</summary>
     public static IEnumerable<string> Expressions() => Directory.EnumerateFiles(Folder, "*.json").SelectMany(path =>
         PanelsOf(JsonFields.ParseObject(File.ReadAllText(path)))
             .SelectMany(panel => panel.Items("targets").Select(target => target.Text("expr") ?? "")));
@@ -39,7 +39,7 @@ public sealed class DashboardTests : IDisposable
         }
     }
 
-    /// <summary>Clusters of one name in two namespaces are two.</summary>
+    /// <summary>Clusters with the same name in different namespaces must not be merged.</summary>
     [Fact]
     public void What_is_shown_by_cluster_is_shown_by_namespace_too()
     {

@@ -5,7 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>The real helm, with nothing of the machine's own settings.</summary>
+/// <summary>Runs the real helm, isolated from the machine's settings.</summary>
 internal sealed class Helm : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
@@ -14,21 +14,21 @@ internal sealed class Helm : IDisposable
     private readonly string? _kubeconfig;
     private readonly string _program;
 
-    /// <param name="kubeconfig">How to reach a Kubernetes; null where none is needed.</param>
-    /// <param name="program">Which of <see cref="Programs"/>.</param>
+    /// <param name="kubeconfig">The kubeconfig path; null if no cluster is needed.</param>
+    /// <param name="program">One of <see cref="Programs"/>.</param>
     public Helm(string? kubeconfig = null, string program = "helm")
     {
         _kubeconfig = kubeconfig;
         _program = program;
     }
 
-    /// <summary>Of both versions that people have: 4, and 3.</summary>
+    /// <summary>The executables of Helm 4 and Helm 3.</summary>
     public static TheoryData<string> Programs => ["helm", "helm3"];
 
-    /// <summary>Runs it; the test fails if it does.</summary>
+    /// <summary>Runs helm and asserts that it succeeds.</summary>
     public Task<string> RunAsync(params string[] arguments) => Tool.RunAsync(Start(arguments), Patience);
 
-    /// <summary>Runs it to see it fail; what it says.</summary>
+    /// <summary>Runs helm, asserts that it fails, and returns its output.</summary>
     public async Task<string> FailAsync(params string[] arguments)
     {
         (int code, string output, string error) = await Tool.TryAsync(Start(arguments), Patience);
@@ -36,7 +36,7 @@ internal sealed class Helm : IDisposable
         return output + error;
     }
 
-    /// <summary>The objects that a chart makes of values.</summary>
+    /// <summary>Renders a chart and returns its objects.</summary>
     public async Task<IReadOnlyList<JsonObject>> RenderAsync(string chart, params string[] flags) =>
         YamlReader.Read(await RunAsync(["template", "rel", chart, "--namespace", "site", .. flags]));
 

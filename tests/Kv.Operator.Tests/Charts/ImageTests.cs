@@ -8,9 +8,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>The images, built for real by buildah from the Dockerfiles, on a Debian and a .NET that nothing is pulled
-/// for: what is in them, what they are started with, and that what is in them runs, not as root, on a root that cannot
-/// be written.</summary>
+/// <summary>Builds the Dockerfiles with buildah on local Debian and .NET base images. Checks the images' contents and
+/// configuration, and that they run as non-root with a read-only root file system.</summary>
 public sealed partial class ImageTests(BuiltImages images) : IClassFixture<BuiltImages>
 {
     private static readonly string[] OfTheBase = ["/tmp", "/var/tmp", "/run/lock"];
@@ -50,15 +49,15 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
         Assert.DoesNotContain(files, file => Path.GetExtension(file) is ".cs" or ".csproj" or ".pdb");
     }
 
-    /// <summary>On a root that can be written: whoever runs in it may write the volume of the data, and what the base
-    /// lets everybody write. And there is nothing to build with.</summary>
+    /// <summary>Even with a writable root file system, the image's user may write only to the data volume and the base
+    /// image's world-writable directories. The image must contain no build tools.</summary>
     [Theory]
     [InlineData("node", "/var/lib/kv")]
     [InlineData("operator", "")]
     public async Task Nothing_in_an_image_can_be_written_but_the_data(string name, string data)
     {
         string root = await images.MountAsync(name);
-        // What it may not even look into it cannot write either; of that find complains.
+        // Ignore find's errors about directories that the user cannot enter, and so cannot write to.
         (_, string writable, _) = await Tool.TryAsync(
             new ProcessStartInfo(
                 "/usr/sbin/chroot",
@@ -139,7 +138,7 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
         Assert.Equal(2, YamlReader.Read(written).Count);
     }
 
-    /// <summary>Without them no schedule with a time zone ever runs.</summary>
+    /// <summary>Without time zone data, a schedule with a time zone never runs.</summary>
     [Fact]
     public async Task The_operator_of_the_image_knows_time_zones()
     {

@@ -13,8 +13,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>The life of a release with the real helm: installed, upgraded, rolled back and uninstalled, while the
-/// operator runs as the pod that the chart renders, with the rights that the chart gives it.</summary>
+/// <summary>Installs, upgrades, rolls back and uninstalls a release with the real helm. The operator runs in the
+/// chart's pod with the chart's RBAC rules.</summary>
 public sealed partial class InstallTests : IAsyncLifetime
 {
     private const string Demo =
@@ -25,10 +25,11 @@ public sealed partial class InstallTests : IAsyncLifetime
         spec: { replicas: 3, storage: { size: 1Gi } }
         """;
 
-    /// <summary>What is other in a later release: what it runs by default, and its own settings.</summary>
+    /// <summary>Values that simulate a newer release: another default member version and other operator settings.
+    /// </summary>
     private const string Newer = "members.defaultVersion=3.7.99,config.workers=4,podAnnotations.a=b";
 
-    /// <summary>What the operator does without, where it is not allowed.</summary>
+    /// <summary>Cluster-scoped requests that the operator can do without if they are forbidden.</summary>
     private static readonly string[] OfTheWholeCluster =
     [
         "get /nodes", "get storage.k8s.io/storageclasses", "list storage.k8s.io/storageclasses",
@@ -71,7 +72,7 @@ public sealed partial class InstallTests : IAsyncLifetime
             ["upgrade", "kvo", ChartFiles.Operator, .. AsRelease, "--set", "config.leaderElection=false"]);
         await LeavesAloneAsync(members);
 
-        // Its rights may be gone before it is: then it cannot give back its lease as it ends.
+        // The operator's RBAC rules may be deleted before it exits, so releasing its Lease may be denied.
         await helm.RunAsync("uninstall", "kvo", "--namespace", "kv-operator", "--wait", "--timeout", "100s");
         await UntilGoneAsync(ObjectPath.Core("pods", "kv-operator"));
         _refused.Clear();
@@ -79,7 +80,7 @@ public sealed partial class InstallTests : IAsyncLifetime
         Assert.Equal(members, await MembersAsync("default"));
         Assert.Contains("world", await EtcdctlAsync("get", "hello"), StringComparison.Ordinal);
 
-        // Installed again it takes them over where they are.
+        // After a reinstall, the operator resumes managing the existing clusters.
         await helm.RunAsync(["install", "kvo", ChartFiles.Operator, .. AsRelease]);
         await _kubectl.RunAsync("scale", "kvc/demo", "--replicas=1");
         await _kubectl.RunAsync("wait", "--for=jsonpath={.status.replicas}=1", "kvc/demo", "--timeout=55s");
@@ -149,7 +150,7 @@ public sealed partial class InstallTests : IAsyncLifetime
             await Pause.ForAsync(TimeSpan.FromMilliseconds(50), limit.Token);
     }
 
-    /// <summary>The members' pods with their uids and restarts: the same while none was touched.</summary>
+    /// <summary>The member pods' UIDs and restart counts, which change if any member is restarted.</summary>
     private async Task<string> MembersAsync(string space)
     {
         JsonObject list = await _sandbox.Client.GetAsync(ObjectPath.Core("pods", space));
@@ -159,9 +160,9 @@ public sealed partial class InstallTests : IAsyncLifetime
                 + pod.Items("status", "containerStatuses").Single().Number("restartCount")).Order());
     }
 
-    /// <summary>Waits until the operator that runs now has been through the cluster. It has restarted nobody and is not
-    /// about to, and has a page that shows the cluster.</summary>
-    /// <returns>Which operator it is.</returns>
+    /// <summary>Waits until the current operator has reconciled the cluster. Asserts that no member restart has
+    /// happened or is pending, and that the status page shows the cluster.</summary>
+    /// <returns>The identity of the operator pod.</returns>
     private async Task<string> LeavesAloneAsync(string members)
     {
         JsonObject pod = await OperatorAsync();
@@ -183,7 +184,7 @@ public sealed partial class InstallTests : IAsyncLifetime
     [GeneratedRegex("""controller_runtime_reconcile_total\{controller="kvcluster",result="\w+"\} [1-9]""")]
     private static partial Regex Passes();
 
-    /// <summary>The one pod of the operator that is there to stay.</summary>
+    /// <summary>The only operator pod that is not terminating.</summary>
     private async Task<JsonObject> OperatorAsync()
     {
         JsonObject list = await _sandbox.Client.GetAsync(ObjectPath.Core("pods", "kv-operator"));

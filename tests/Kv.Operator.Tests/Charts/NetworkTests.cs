@@ -4,8 +4,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>Who reaches whom: policies, budgets and monitors of the charts, held against the pods that they are
-/// for.</summary>
+/// <summary>Checks the charts' network policies, disruption budgets and monitors against the pods that they should
+/// select.</summary>
 public sealed class NetworkTests : IDisposable
 {
     private readonly Helm _helm = new();
@@ -31,7 +31,7 @@ public sealed class NetworkTests : IDisposable
         Assert.Equal("10.0.0.1/32", egress[1].Items("to").Single().Text("ipBlock", "cidr"));
         Assert.Equal([ClusterLayout.ClientPort, ClusterLayout.MetricsPort], Ports(egress[2]));
         JsonObject members = egress[2].Items("to").Single();
-        Assert.Empty(members.Map("namespaceSelector")!); // of all namespaces
+        Assert.Empty(members.Map("namespaceSelector")!); // matches all namespaces
         MustChoose(members.Map("podSelector", "matchLabels"), Member());
     }
 
@@ -52,7 +52,7 @@ public sealed class NetworkTests : IDisposable
         MustScrape(rendered, "rel-kv-operator-members", Member());
     }
 
-    /// <summary>So that a member has the same labels whichever of them scrapes it.</summary>
+    /// <summary>A member's metrics must get the same labels from either chart's monitor.</summary>
     [Fact]
     public async Task A_cluster_scrapes_its_members_as_the_operators_chart_does()
     {
@@ -89,7 +89,7 @@ public sealed class NetworkTests : IDisposable
     private static JsonObject Pod(IEnumerable<JsonObject> rendered) =>
         One(rendered, "Deployment").Map("spec", "template")!;
 
-    /// <summary>A member, as the operator makes it.</summary>
+    /// <summary>A member pod as the operator builds it.</summary>
     private static JsonObject Member() => YamlReader.Read(File.ReadAllText(Path.Combine(
             ChartFiles.Root, "tests", "Kv.Operator.Tests", "Objects", "golden", "small.objects.yaml")))
         .First(each => each.Text("kind") == "Pod");

@@ -5,10 +5,10 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>What the charts render has the types that Kubernetes' own schemas ask for.</summary>
+/// <summary>Validates the rendered objects against Kubernetes' schemas.</summary>
 public sealed class SchemaTests : IDisposable
 {
-    /// <summary>Of others, or ours.</summary>
+    /// <summary>Custom resource kinds, for which Kubernetes has no schema.</summary>
     private static readonly string[] NotOfKubernetes = ["KvCluster", "PodMonitor", "PrometheusRule", "ServiceMonitor"];
 
     private static readonly string[] Policies =

@@ -2,10 +2,10 @@ using System.Diagnostics;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>A program of this machine: run to its end, with all that it said.</summary>
+/// <summary>Runs an installed program to completion and captures its output.</summary>
 internal static class Tool
 {
-    /// <summary>Runs it; the test fails if it does.</summary>
+    /// <summary>Runs the program and asserts that it succeeds.</summary>
     public static async Task<string> RunAsync(ProcessStartInfo start, TimeSpan patience)
     {
         (int code, string output, string error) = await TryAsync(start, patience);

@@ -2,17 +2,17 @@ using Kv.Operator.Tests.Sandbox;
 
 namespace Kv.Operator.Tests.Commands;
 
-/// <summary>A sandbox with the demo, made as a newcomer makes it: <c>up --detach</c>.</summary>
+/// <summary>A sandbox with the demo cluster, started as a new user would: <c>up --detach</c>.</summary>
 public sealed class DetachedSandbox : IAsyncLifetime
 {
     internal SandboxProgram Program { get; } = new();
 
-    /// <summary>What <c>up</c> printed.</summary>
+    /// <summary>The output of <c>up</c>.</summary>
     public string Said { get; private set; } = "";
 
     internal Kubectl Kubectl => Program.Kubectl;
 
-    /// <summary>The line that was printed for a program.</summary>
+    /// <summary>The first printed line that starts with the given text.</summary>
     public string LineOf(string program) => Said.Split('\n').Select(line => line.Trim()).First(
         line => line.StartsWith(program, StringComparison.Ordinal));
 

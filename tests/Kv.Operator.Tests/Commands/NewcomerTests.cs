@@ -3,8 +3,8 @@ using Kv.Operator.Tests.Sandbox;
 
 namespace Kv.Operator.Tests.Commands;
 
-/// <summary>What the README promises a newcomer, done with the real kubectl and etcdctl by the lines that are
-/// printed.</summary>
+/// <summary>Checks the README's getting-started promises by running the sandbox's printed commands with the real
+/// kubectl and etcdctl.</summary>
 public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<DetachedSandbox>
 {
     private Kubectl Kubectl => sandbox.Kubectl;
@@ -39,7 +39,7 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
         Assert.Contains("The cluster is healthy and matches its spec.", wide, StringComparison.Ordinal);
         Assert.Contains("type: Ready", yaml, StringComparison.Ordinal);
         Assert.Contains("name: demo-2", yaml, StringComparison.Ordinal);
-        Assert.Contains("storage:\n    retention:", yaml, StringComparison.Ordinal); // what was left out is filled in
+        Assert.Contains("storage:\n    retention:", yaml, StringComparison.Ordinal); // defaults are filled in
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
         Assert.Contains("demo", await Kubectl.RunAsync("get", "kvc"), StringComparison.Ordinal);
     }
 
-    /// <summary>Volumes are kept unless one asks for their end; all else goes.</summary>
+    /// <summary>By default, deleting a cluster deletes everything except its volumes.</summary>
     private async Task UntilOnlyVolumesAreLeftAsync(string name)
     {
         DateTime end = DateTime.UtcNow.AddSeconds(30);

@@ -6,10 +6,10 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Commands;
 
-/// <summary>The sandbox as its users run it: a program with a folder.</summary>
+/// <summary>Runs kv-sandbox as users do: as a process with its own folder.</summary>
 internal sealed class SandboxProgram : IDisposable
 {
-    /// <summary>A cluster that is there soon.</summary>
+    /// <summary>A cluster that starts quickly.</summary>
     public const string OneMember =
         """
         apiVersion: kvoperator.io/v1
@@ -23,7 +23,6 @@ internal sealed class SandboxProgram : IDisposable
 
     private readonly TempDirectory _work = new();
 
-    /// <summary>The folder of the sandbox.</summary>
     public string Folder => _work["sandbox"];
 
     public string Kubeconfig => Path.Combine(Folder, "kubeconfig");
@@ -32,7 +31,7 @@ internal sealed class SandboxProgram : IDisposable
 
     private static string Program => Path.Combine(AppContext.BaseDirectory, "kv-sandbox");
 
-    /// <summary>A file with this in it.</summary>
+    /// <summary>Writes a file and returns its path.</summary>
     public string Write(string name, string text)
     {
         File.WriteAllText(_work[name], text);
@@ -41,7 +40,7 @@ internal sealed class SandboxProgram : IDisposable
 
     public string PathOf(string name) => _work[name];
 
-    /// <summary>Runs it with these words and the folder.</summary>
+    /// <summary>Runs kv-sandbox on the folder with these arguments.</summary>
     public async Task<(int Code, string Output)> RunAsync(params string[] words)
     {
         using Process process = Start(words);
@@ -59,8 +58,8 @@ internal sealed class SandboxProgram : IDisposable
         return (process.ExitCode, await output);
     }
 
-    /// <summary>Starts it, and leaves it to the caller to end it. It hears Ctrl-C even if the tests were started in the
-    /// background, where shells let all processes ignore it.</summary>
+    /// <summary>Starts kv-sandbox; the caller must stop it. Restores SIGINT handling, which shells disable for
+    /// background jobs.</summary>
     public Process Start(params string[] words) => Process.Start(
         new ProcessStartInfo("env", ["--default-signal=INT", Program, .. words, "--directory", Folder])
         {
@@ -69,14 +68,14 @@ internal sealed class SandboxProgram : IDisposable
             WorkingDirectory = _work.Path,
         })!;
 
-    /// <summary>All that a process prints, until it ends.</summary>
+    /// <summary>Reads a process's output until it exits.</summary>
     public static async Task<string> ReadAsync(Process process)
     {
         Task<string> error = process.StandardError.ReadToEndAsync();
         return await process.StandardOutput.ReadToEndAsync() + await error;
     }
 
-    /// <summary>Reads what a process prints up to a line.</summary>
+    /// <summary>Reads a process's output up to the given line.</summary>
     public static async Task<string> ReadUntilAsync(Process process, string wanted)
     {
         var seen = new StringBuilder();
@@ -92,7 +91,7 @@ internal sealed class SandboxProgram : IDisposable
         return "";
     }
 
-    /// <summary>All processes of the sandbox: those that its folder is said to.</summary>
+    /// <summary>The sandbox's processes, recognized by their reference to its folder.</summary>
     public IReadOnlyList<int> Processes() =>
     [
         .. Directory.EnumerateDirectories("/proc").Select(Path.GetFileName)
@@ -100,7 +99,7 @@ internal sealed class SandboxProgram : IDisposable
             .Select(name => int.Parse(name!, CultureInfo.InvariantCulture)),
     ];
 
-    /// <summary>Waits until no process of it is left.</summary>
+    /// <summary>Waits until all of the sandbox's processes have exited.</summary>
     public async Task UntilNoProcessAsync()
     {
         using var timer = new PeriodicTimer(Interval);
@@ -112,7 +111,7 @@ internal sealed class SandboxProgram : IDisposable
         }
     }
 
-    /// <summary>Addresses on which a process of the sandbox listens, as the system lists them.</summary>
+    /// <summary>The sandbox's listening addresses, in the format of /proc/net/tcp.</summary>
     public static IReadOnlyList<string> Listening(string network) =>
     [
         .. File.ReadLines("/proc/net/tcp").Skip(1)
@@ -121,7 +120,8 @@ internal sealed class SandboxProgram : IDisposable
             .Select(words => words[1]),
     ];
 
-    /// <summary>The network of the sandbox, as 127.21: the first two numbers of its API server.</summary>
+    /// <summary>The sandbox's network prefix, such as 127.21: the first two octets of its API server's address.
+    /// </summary>
     public string Network()
     {
         string text = File.ReadAllText(Kubeconfig);

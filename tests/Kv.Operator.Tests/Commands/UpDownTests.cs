@@ -4,7 +4,7 @@ using Kv.Sandbox.Kubelet;
 
 namespace Kv.Operator.Tests.Commands;
 
-/// <summary><c>up</c> and <c>down</c>: what they leave, and what they say when something is wrong.</summary>
+/// <summary>Tests the cleanup and error messages of <c>up</c> and <c>down</c>.</summary>
 public sealed class UpDownTests : IDisposable
 {
     private const int Interrupt = 2;
@@ -155,7 +155,7 @@ public sealed class UpDownTests : IDisposable
     private Task<(int Code, string Output)> UpAsync() =>
         _sandbox.RunAsync("up", "--detach", _sandbox.Write("solo.yaml", SandboxProgram.OneMember));
 
-    /// <summary>Kills the process that the sandbox is; what is left of it.</summary>
+    /// <summary>Kills the sandbox's main process and returns the remaining ones.</summary>
     private IReadOnlyList<int> KillOwner()
     {
         int owner = int.Parse(

@@ -5,7 +5,7 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Tests.Docs;
 
-/// <summary>The reference of the custom resources, made of the very definitions that are installed.</summary>
+/// <summary>Generates the API reference from the CRDs.</summary>
 internal static class ApiReference
 {
     private const string Head =
@@ -59,7 +59,7 @@ internal static class ApiReference
             text.Append(CultureInfo.InvariantCulture, $"- {Cell(rule)}\n");
     }
 
-    /// <summary>All fields below one, each before those in it.</summary>
+    /// <summary>All nested fields, parents before children.</summary>
     private static IEnumerable<Field> Below(string path, V1JSONSchemaProps schema)
     {
         var properties = schema.Properties ?? new Dictionary<string, V1JSONSchemaProps>();
@@ -82,7 +82,7 @@ internal static class ApiReference
         return own.Concat(inner.OfType<V1JSONSchemaProps>().SelectMany(Rules)).Distinct();
     }
 
-    /// <summary>Text in a cell: a bar would end it.</summary>
+    /// <summary>Escapes pipes, which would end a table cell.</summary>
     private static string Cell(string text) => text.Replace("|", "\\|", StringComparison.Ordinal);
 
     private sealed record Field(string Path, V1JSONSchemaProps Schema, bool IsRequired)

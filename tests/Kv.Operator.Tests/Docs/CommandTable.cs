@@ -1,7 +1,6 @@
 namespace Kv.Operator.Tests.Docs;
 
-/// <summary>How it is known that each command of the documentation works. The first line that a command begins with
-/// counts.</summary>
+/// <summary>Lists how each documented command is verified. The first matching prefix wins.</summary>
 internal static class CommandTable
 {
     private const string Benchmark = "a benchmark takes minutes and needs an idle machine";
@@ -42,7 +41,7 @@ internal static class CommandTable
         ("helm uninstall", How.Followed),
         ("docker build", How.Test(
             "Kv.Operator.Tests/Charts/ImageTests.cs", "An_image_runs_its_program_as_nobody_and_says_how_it_is",
-            "BuiltImages images")), // which are built by these very lines
+            "BuiltImages images")), // built with these commands
         ("release", How.Not("it needs a registry, and compiles the node once more for each architecture")),
         ("cosign verify", How.Not("there is no registry with signed images")),
         ("docker push", How.Not("there is no registry to push to")),
@@ -75,7 +74,7 @@ internal static class CommandTable
         ("source docs/examples/use-secret.sh", How.Followed),
     ];
 
-    /// <summary>What is only named, in the middle of a sentence: nobody is told to run just this.</summary>
+    /// <summary>Commands that the docs only mention, and do not ask readers to run as written.</summary>
     public static IReadOnlySet<string> Names { get; } = new HashSet<string>
     {
         "dotnet run", "etcdctl make-mirror", "etcdctl member remove", "etcdctl snapshot save", "helm rollback",
@@ -85,7 +84,7 @@ internal static class CommandTable
         "etcdctl member list",
     };
 
-    /// <summary>The line that counts for a command; -1 if there is none.</summary>
+    /// <summary>The index of the table entry for a command; -1 if none matches.</summary>
     public static int LineOf(DocCommand command) => Lines.ToList().FindIndex(line =>
         command.Text.StartsWith(line.Begins, StringComparison.Ordinal)
         && (command.Text.Length == line.Begins.Length || EndsWord(command.Text[line.Begins.Length])));
@@ -95,24 +94,23 @@ internal static class CommandTable
     public static How? HowOf(DocCommand command) => LineOf(command) is >= 0 and var line ? Lines[line].How : null;
 }
 
-/// <summary>How it is known that a command works: it is run, where nobody acts on what is asked, or where an operator
-/// does; a test that is named does the same, and speaks of it in these words; or it cannot be known here, for a
-/// reason.</summary>
+/// <summary>How a command is verified: run against a bare API server, run with an operator, covered by a named test, or
+/// not testable here for a stated reason.</summary>
 internal sealed record How(string File, string Method, IReadOnlyList<string> Words, string Reason)
 {
-    /// <summary>By <see cref="CommandTests"/>.</summary>
+    /// <summary>The command is run by <see cref="CommandTests"/>.</summary>
     public static How Run { get; } = new("", "", [], "");
 
-    /// <summary>By <see cref="FollowTests"/>.</summary>
+    /// <summary>The command is run by <see cref="FollowTests"/>.</summary>
     public static How Followed { get; } = new("", "", [], "") { NeedsOperator = true };
 
     public bool NeedsOperator { get; private init; }
 
     public bool IsRun => File.Length == 0 && Reason.Length == 0 && !NeedsOperator;
 
-    /// <param name="file">Below tests/.</param>
-    /// <param name="method">Of the test.</param>
-    /// <param name="words">That stand in the file.</param>
+    /// <param name="file">The path relative to tests/.</param>
+    /// <param name="method">The test method.</param>
+    /// <param name="words">Strings that the file must contain.</param>
     public static How Test(string file, string method, params string[] words) => new(file, method, words, "");
 
     public static How Not(string reason) => new("", "", [], reason);

@@ -9,7 +9,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Docs;
 
-/// <summary>Every command in the documentation is run, or it is said which test does so, or why none can.</summary>
+/// <summary>Every documented command must be run here, covered by a named test, or exempted with a reason.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<ApiServerFixture>, IDisposable
 {
@@ -49,7 +49,7 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
         }
     }
 
-    /// <summary>A comparison is worth what shows it.</summary>
+    /// <summary>The docs cite tests as evidence, so those tests must exist.</summary>
     [Fact]
     public void The_tests_that_the_comparison_names_are_there()
     {
@@ -66,8 +66,8 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
         Assert.All(named, name => Assert.Contains($" class {name}", sources, StringComparison.Ordinal));
     }
 
-    /// <summary>As they stand, but for the names: in a shell, with a cluster called as in the documents, an API server
-    /// and nobody who acts on what is asked.</summary>
+    /// <summary>Runs the commands in a shell, with only their placeholders replaced. The API server has the clusters
+    /// named in the docs, but no operator runs.</summary>
     [Fact]
     public async Task Commands_that_can_be_run_here_succeed()
     {
@@ -105,7 +105,7 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
     [GeneratedRegex(@"`(\w+(?:Tests|Scenarios))`")]
     private static partial Regex TestNames();
 
-    /// <summary>The command with the names of here in place of those that stand for any.</summary>
+    /// <summary>Replaces a command's placeholders with this test's names.</summary>
     private static string In(string space, string command) => command
         .Replace("--namespace data", $"--namespace {space}", StringComparison.Ordinal)
         .Replace("NAMESPACE", space, StringComparison.Ordinal)
@@ -124,7 +124,7 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
         return path;
     }
 
-    /// <summary>A cluster, and what an operator would have made of it as far as commands look at it.</summary>
+    /// <summary>Creates a cluster and those operator-made objects that the commands read.</summary>
     private async Task PrepareAsync(string space, string name)
     {
         string path = ObjectPath.Of("kvoperator.io/v1", "kvclusters", space);

@@ -3,9 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Operator.Tests.Docs;
 
-/// <summary>A command that the documentation tells people to run.</summary>
-/// <param name="Document">Where it stands.</param>
-/// <param name="Text">As a shell takes it, with the lines that belong to it.</param>
+/// <summary>A command that the documentation asks readers to run.</summary>
+/// <param name="Document">The page that contains it.</param>
+/// <param name="Text">The shell text, including continuation lines.</param>
 public sealed partial record DocCommand(string Document, string Text)
 {
     private const string Shell = "bash";
@@ -16,23 +16,22 @@ public sealed partial record DocCommand(string Document, string Text)
     /// <summary>A sentence about kv-node: its second word is neither a flag nor a subcommand.</summary>
     private const string Sentence = @"kv-node (?!(?:snapshot|hashkv|defrag|check|copy|probe|version)\b)[a-z]";
 
-    /// <summary>What is no documentation of the product: data that was recorded, with how that was done, and
-    /// figures.</summary>
+    /// <summary>Folders that hold fixture notes and benchmark results rather than product documentation.</summary>
     private static readonly string[] Others = ["tests/fixtures/", "tests/Kv.Benchmarks/"];
 
-    /// <summary>All of them, in the order of the documents: those of blocks, and those in the middle of a sentence
-    /// unless they only name a program.</summary>
+    /// <summary>All commands in document order: those in code blocks, and inline ones that are more than a mention.
+    /// </summary>
     public static IReadOnlyList<DocCommand> All { get; } =
     [
         .. Texts().SelectMany(each => InBlocks(each.Text).Concat(InSentences(each.Text))
             .OrderBy(found => found.Index).SelectMany(found => Split(each.Name, found.Text.Split('\n')))),
     ];
 
-    /// <summary>What stands in the middle of sentences.</summary>
+    /// <summary>Commands that appear inline in sentences.</summary>
     public static IReadOnlyList<string> Named { get; } =
         [.. Texts().SelectMany(each => Spans(each.Text).Select(span => span.Text)).Distinct()];
 
-    /// <summary>Lines that look like a command and do not stand in a block that is called one.</summary>
+    /// <summary>Lines that look like commands but are not in a bash code block.</summary>
     public static IReadOnlyList<string> Unmarked { get; } =
     [
         .. Texts().SelectMany(each => Blocks().Matches(each.Text).Where(block => block.Groups[1].Value != Shell)
@@ -51,11 +50,11 @@ public sealed partial record DocCommand(string Document, string Text)
         Spans(text).Where(span => !CommandTable.Names.Contains(span.Text));
 
     private static IEnumerable<(int Index, string Text)> Spans(string text) =>
-        // Blocks are blotted out, so that what follows stays where it is.
+        // Replace code blocks with spaces to preserve the offsets of later text.
         CodeSpans().Matches(Blocks().Replace(text, block => new string(' ', block.Length)))
             .Select(span => (span.Index, WhiteSpace().Replace(span.Groups[1].Value, " ")));
 
-    /// <summary>Lines that end in a backslash go on, and so does what is fed to a command until its end.</summary>
+    /// <summary>Splits lines into commands, keeping backslash continuations and here-documents together.</summary>
     public static IEnumerable<DocCommand> Split(string document, IEnumerable<string> lines)
     {
         var text = new StringBuilder();
@@ -74,7 +73,7 @@ public sealed partial record DocCommand(string Document, string Text)
         }
     }
 
-    /// <summary>What each block is called, and what is in it.</summary>
+    /// <summary>Captures a code block's language and contents.</summary>
     [GeneratedRegex("(?ms)^```([a-z]*)\n(.*?)^```$")]
     private static partial Regex Blocks();
 

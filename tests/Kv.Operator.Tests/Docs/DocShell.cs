@@ -3,16 +3,16 @@ using Kv.Operator.Tests.Charts;
 
 namespace Kv.Operator.Tests.Docs;
 
-/// <summary>Runs commands of the documentation as they stand, one after the other, from the folder that they speak of;
-/// the first that fails ends it, and is told.</summary>
+/// <summary>Runs documented commands in order, from the folder that the docs assume. Stops at the first failure and
+/// reports it.</summary>
 internal static class DocShell
 {
-    /// <param name="commands">Each as it stands, and as it is run: with the names of here.</param>
-    /// <param name="prelude">What the shell does first.</param>
-    /// <param name="variables">Of its environment.</param>
-    /// <param name="patience">For all of them.</param>
-    /// <param name="own">What the shell has for itself, in the words of <c>unshare</c>; nothing if empty.</param>
-    /// <returns>All that was printed.</returns>
+    /// <param name="commands">Each command as written, and with its placeholders replaced.</param>
+    /// <param name="prelude">Shell code to run first.</param>
+    /// <param name="variables">Environment variables.</param>
+    /// <param name="patience">The total timeout.</param>
+    /// <param name="own">Flags for <c>unshare</c>; empty for no isolation.</param>
+    /// <returns>The output.</returns>
     public static async Task<string> RunAsync(
         IEnumerable<(string AsWritten, string AsRun)> commands,
         string prelude,

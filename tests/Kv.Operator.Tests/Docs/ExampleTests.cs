@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Docs;
 
-/// <summary>The examples in YAML: an API server takes those that are objects, or parts of one, and Helm those that are
-/// values.</summary>
+/// <summary>Validates the YAML examples in the docs: objects and fragments with an API server, and chart values with
+/// Helm.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<ApiServerFixture>, IDisposable
 {
@@ -55,7 +55,7 @@ public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<A
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>The object that an example is a part of.</summary>
+    /// <summary>Completes a YAML fragment to a full object.</summary>
     private static string Whole(string yaml)
     {
         const string Head = "apiVersion: kvoperator.io/v1\nkind: KvCluster\nmetadata: { name: demo }\n";

@@ -204,7 +204,7 @@ public sealed class FollowTests : IAsyncLifetime
     internal static bool IsInstall(DocCommand command) =>
         command.Text.StartsWith("helm install", StringComparison.Ordinal);
 
-    /// <summary>What a document has one run, less what is said besides: what is to be done instead.</summary>
+    /// <summary>A page's runnable commands, excluding the alternative installation without Helm.</summary>
     internal static IEnumerable<DocCommand> Of(string document) => DocCommand.All.Where(command =>
         command.Document == document && command.Text != WithoutHelm
         && CommandTable.HowOf(command) is { IsRun: true } or { NeedsOperator: true });
@@ -213,7 +213,7 @@ public sealed class FollowTests : IAsyncLifetime
         command.Document.Contains("/runbooks/", StringComparison.Ordinal)
         && CommandTable.HowOf(command) is { NeedsOperator: true });
 
-    /// <summary>The commands that helm prints after an installation; a watch would not end.</summary>
+    /// <summary>The commands in Helm's installation notes, with --watch removed so that they end.</summary>
     private static DocCommand[] NotesIn(string said)
     {
         string notes = said[said.LastIndexOf("NOTES:", StringComparison.Ordinal)..];
@@ -253,7 +253,7 @@ public sealed class FollowTests : IAsyncLifetime
             commands.Select(each => (each.Text, In(each.Text))), OnCluster, variables, Patience, "--mount");
     }
 
-    /// <summary>A crash, so that there are logs of before.</summary>
+    /// <summary>Crashes a member, so that <c>kubectl logs --previous</c> has output.</summary>
     private async Task EndProcessAsync(string member)
     {
         string path = ObjectPath.Core("pods", "default", member);

@@ -53,7 +53,7 @@ public sealed class ClusterMetricsTests
         Assert.DoesNotContain("kvcluster_", gone, StringComparison.Ordinal);
     }
 
-    /// <summary>One that was never formed is no outage, and the reason tells.</summary>
+    /// <summary>The reason label distinguishes a cluster that is still forming from an outage.</summary>
     [Fact]
     public void A_cluster_without_a_quorum_is_told_with_the_reason()
     {

@@ -10,8 +10,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Hosting;
 
-/// <summary>Kubelet, provisioner and nodes of many clusters of one member, without a process: each pod gets an address
-/// of its own, at which one server for all answers as that member would.</summary>
+/// <summary>Fakes the kubelet, volume provisioner and members of many one-member clusters, without processes. Each pod
+/// gets its own address, and one gRPC server answers for all of them.</summary>
 internal sealed class FakeFleet : IAsyncDisposable
 {
     private const int ClientPort = 2379;
@@ -25,9 +25,9 @@ internal sealed class FakeFleet : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
 
-    /// <param name="client">Whose objects to look after.</param>
-    /// <param name="space">Their namespace.</param>
-    /// <param name="net">Second number of the addresses.</param>
+    /// <param name="client">The API client.</param>
+    /// <param name="space">The clusters' namespace.</param>
+    /// <param name="net">The second octet of the pod addresses.</param>
     public FakeFleet(SandboxClient client, string space, int net) => (_client, _space, _net) = (client, space, net);
 
     public async Task StartAsync(int members)
@@ -109,7 +109,7 @@ internal sealed class FakeFleet : IAsyncDisposable
         }
     }
 
-    /// <summary>Whoever is asked is known by the address at which it was asked.</summary>
+    /// <summary>Identifies the member by the address that the call was sent to.</summary>
     private (string Member, ulong Id) AskedIn(ServerCallContext context)
     {
         string address = context.Host.Split(':')[0];

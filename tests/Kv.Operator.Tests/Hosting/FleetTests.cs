@@ -16,7 +16,7 @@ public static class AllocationTests
 {
 }
 
-/// <summary>What the operator costs, as a process of its own, while it looks after many clusters.</summary>
+/// <summary>Measures the operator process's resource usage while it manages many clusters.</summary>
 [Collection(nameof(AllocationTests))]
 public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelper output)
     : IClassFixture<ApiServerFixture>, IDisposable
@@ -44,8 +44,8 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
         _folder.Dispose();
     }
 
-    /// <summary>All requests to the API server are counted, the renewals of the lease among them; what members are
-    /// asked does not go there and is not. Meanwhile somebody looks at the status page, which asks nobody.</summary>
+    /// <summary>Counts all API server requests, including Lease renewals; calls to members are not counted. The status
+    /// page is viewed meanwhile and must cause no requests.</summary>
     [Fact]
     public async Task A_hundred_clusters_that_are_as_wanted_cost_next_to_nothing()
     {
@@ -119,7 +119,7 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
         }
     }
 
-    /// <summary>The published program, with the settings it is published with.</summary>
+    /// <summary>Starts kv-operator with its production runtime settings.</summary>
     private Process Start(string space, params string[] flags)
     {
         string program = Path.Combine(AppContext.BaseDirectory, "kv-operator");
@@ -177,7 +177,7 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
         }
     }
 
-    /// <summary>Waits until nothing has been written for a while: events are told a little later.</summary>
+    /// <summary>Waits until no object has changed for a while, because events are written with a delay.</summary>
     private async Task<string> UntilQuietAsync(string space)
     {
         for (string last = ""; ;)
@@ -190,7 +190,7 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
         }
     }
 
-    /// <summary>What was measured has to last; there is no event to wait for.</summary>
+    /// <summary>Waits out a measurement period; there is no event to wait for.</summary>
     private static async Task PassAsync(TimeSpan time)
     {
         using var timer = new PeriodicTimer(time);
@@ -217,7 +217,7 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
         return string.Join('\n', versions);
     }
 
-    /// <summary>The requests that the operator has sent to the API server so far, by its own account.</summary>
+    /// <summary>The number of API server requests so far, from the operator's metrics.</summary>
     private async Task<double> RequestsAsync()
     {
         string figures = await _http.GetStringAsync($"http://{Metrics}/metrics");

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>What API servers answer, as theirs look.</summary>
+/// <summary>Canned API server responses.</summary>
 internal static class Answers
 {
     public static Answer Json(string body, int code = 200) => async context =>
@@ -32,7 +32,7 @@ internal static class Answers
          "reason":"{{reason}}","details":{{details}},"code":{{code}}}
         """.ReplaceLineEndings("");
 
-    /// <summary>Sends the first bytes of an answer, and then the connection is gone.</summary>
+    /// <summary>Sends part of a response, then aborts the connection.</summary>
     public static Answer CutAfter(string bytes) => async context =>
     {
         await context.Response.WriteAsync(bytes);
@@ -40,7 +40,7 @@ internal static class Answers
         context.Abort();
     };
 
-    /// <summary>The connection goes before anything is answered.</summary>
+    /// <summary>Aborts the connection without responding.</summary>
     public static Answer Cut() => context =>
     {
         context.Abort();
@@ -59,7 +59,7 @@ internal static class Answers
     public static string Pod(string name, string version, string extra = "") =>
         $$"""{"kind":"Pod","apiVersion":"v1",{{Body(name, version, extra)}}}""";
 
-    /// <summary>As in a list: without kind and version.</summary>
+    /// <summary>A pod as a list item, without kind and apiVersion.</summary>
     public static string PodItem(string name, string version) => $$"""{{{Body(name, version, "")}}}""";
 
     public static string PodList(string version, string next, params string[] items) =>

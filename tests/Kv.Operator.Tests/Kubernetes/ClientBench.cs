@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>What tests of watches and of what lives on them work with: a server that answers as it is told, a client
-/// of it, a clock in the test's hand, and what runs until the end.</summary>
+/// <summary>The fixture for watch, informer and controller tests: a scripted server, a client, a manual clock and a
+/// background task.</summary>
 internal sealed class ClientBench : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stop = new();
@@ -27,7 +27,7 @@ internal sealed class ClientBench : IAsyncDisposable
 
     public CancellationToken Stop => _stop.Token;
 
-    /// <summary>Ends when <see cref="Stop"/> is cancelled, and is awaited then.</summary>
+    /// <summary>The background task. On disposal it is cancelled through <see cref="Stop"/> and awaited.</summary>
     public Task Running { get; set; } = Task.CompletedTask;
 
     public static async Task<ClientBench> StartAsync() => new(await FakeApiServer.StartAsync());

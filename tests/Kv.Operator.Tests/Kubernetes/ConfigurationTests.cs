@@ -29,7 +29,7 @@ public sealed class ConfigurationTests : IDisposable
         Assert.Equal(("https://[fd00::1]:6443/", "kv-system"), (config.Host.ToString(), config.Namespace));
         Assert.Equal(("Bearer first", "Bearer first"), (before, soon));
         Assert.Equal("Bearer second", await HeaderAsync(config));
-        Write("token", ""); // being replaced
+        Write("token", ""); // the file is being replaced
         _time.Advance(TimeSpan.FromMinutes(1));
         File.Delete(PathOf("token"));
         Assert.Equal("Bearer second", await HeaderAsync(config));
@@ -189,7 +189,7 @@ public sealed class ConfigurationTests : IDisposable
         Assert.Equal("Bearer arg-hello-0", await HeaderAsync(config));
         _time.Advance(TimeSpan.FromMinutes(59));
         Assert.Equal("Bearer arg-hello-0", await HeaderAsync(config));
-        _time.Advance(TimeSpan.FromSeconds(31)); // not when it has expired, but before
+        _time.Advance(TimeSpan.FromSeconds(31)); // refreshed before it expires
         Assert.Equal("Bearer arg-hello-1", await HeaderAsync(config));
 
         var asked = JsonNode.Parse(File.ReadAllText(PathOf("asked")))!;
@@ -217,7 +217,7 @@ public sealed class ConfigurationTests : IDisposable
         _time.Advance(TimeSpan.FromDays(300));
         Assert.Equal("Bearer 0", await HeaderAsync(config));
         config.Credential.Reject(first);
-        config.Credential.Reject(first); // by another request that had used it
+        config.Credential.Reject(first); // a second request with the same token
 
         Assert.Equal("Bearer 1", await HeaderAsync(config));
         config.Credential.Reject(first);

@@ -13,7 +13,7 @@ public sealed class ControllerTests : IAsyncLifetime
     private const string Pets = "/apis/example.io/v1/pets";
     private const string Patch = "PATCH /apis/example.io/v1/namespaces/n/pets/rex";
 
-    // None that requests have: those end after 30 s.
+    // Distinct from the 30 s request timeout, so that the test can identify the timer.
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(40);
 
     private readonly PetController _controller = new();
@@ -40,7 +40,7 @@ public sealed class ControllerTests : IAsyncLifetime
             ["reconcile rex 1", "reconcile tom 2"],
             new[] { await _controller.CallAsync(), await _controller.CallAsync() }.Order());
 
-        _feed.Send(Answers.Event("MODIFIED", Pet("rex", "10"))); // its status
+        _feed.Send(Answers.Event("MODIFIED", Pet("rex", "10"))); // a status-only change
         _feed.Send(Answers.Event("MODIFIED", Pet("tom", "11", meta => meta["generation"] = 2)));
         Assert.Equal("reconcile tom 11", await _controller.CallAsync());
         _feed.Send(Answers.Event("MODIFIED", Pet("rex", "12", meta =>
@@ -239,7 +239,8 @@ public sealed class ControllerTests : IAsyncLifetime
         pods.Send(Answers.Event("ADDED", Owned("b", "11", "Pet", "rex", "uid-of-an-earlier-rex")));
         pods.Send(Answers.Event("ADDED", Owned("c", "12", "Job", "rex", "uid-rex")));
         pods.Send(Answers.Event("ADDED", Answers.Pod("d", "13")));
-        pods.Send(Answers.Event("MODIFIED", Owned("a", "14", "Pet", "tom", "uid-tom"))); // both hear of it
+        // reconciles the old and the new owner
+        pods.Send(Answers.Event("MODIFIED", Owned("a", "14", "Pet", "tom", "uid-tom")));
 
         Assert.Equal(
             ["reconcile rex 1", "reconcile tom 2"],

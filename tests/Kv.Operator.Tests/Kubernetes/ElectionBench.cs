@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>What tests of elections and of the start and end of processes work with: a server that keeps one lease, a
-/// client of it, and a clock in the test's hand.</summary>
+/// <summary>The fixture for leader election, startup and shutdown tests: a server with one Lease, a client and a manual
+/// clock.</summary>
 internal sealed class ElectionBench : IAsyncDisposable
 {
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);

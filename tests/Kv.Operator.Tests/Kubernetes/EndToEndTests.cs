@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>The client and the runtime against an API server that keeps what it is given.</summary>
+/// <summary>Tests the client and the runtime against a working API server.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiServerFixture>, IAsyncLifetime
 {
@@ -112,7 +112,7 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         await _client.DeleteAsync<V1ConfigMap>("m3", _space);
         await _client.ModifyAsync<V1ConfigMap>("m4", _space, map =>
         {
-            map.SetLabel(Label, null); // and so it is no longer among those that are followed
+            map.SetLabel(Label, null); // no longer matches the selector
             return true;
         });
 
@@ -134,12 +134,12 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         await MoodAsync("rex", "fed with fish");
         await _client.PatchAsync(rex, V1Patch.Merge(new { spec = new { food = "meat" } }));
         await MoodAsync("rex", "fed with meat");
-        await _client.DeleteAsync<V1ConfigMap>("rex-bowl", _space); // what it owns comes back
+        await _client.DeleteAsync<V1ConfigMap>("rex-bowl", _space); // the owned object is recreated
         await SoonAsync(async () => await _client.GetAsync<V1ConfigMap>("rex-bowl", _space) is not null);
         await _client.DeleteAsync(rex);
         await SoonAsync(async () => await _client.GetAsync<Pet>("rex", _space) is null);
 
-        Assert.NotNull(await _client.GetAsync<V1ConfigMap>("rex-grave", _space)); // the finalizer's
+        Assert.NotNull(await _client.GetAsync<V1ConfigMap>("rex-grave", _space)); // created by the finalizer
         await recorder.DisposeAsync();
         var events = await _client.ListAsync<Corev1Event>(_space);
         Assert.Contains(events, each => each is { Reason: "Fed", InvolvedObject.Name: "rex" });

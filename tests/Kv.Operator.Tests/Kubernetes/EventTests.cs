@@ -76,7 +76,7 @@ public sealed class EventTests : IAsyncLifetime
     public async Task An_event_that_has_expired_at_the_server_is_written_anew()
     {
         _recorder.Publish(Pod, "Waiting", "for quorum");
-        _recorder.Publish(Pod, "Waiting", "for quorum"); // its patch finds nothing
+        _recorder.Publish(Pod, "Waiting", "for quorum"); // the patch gets a 404
 
         await _server.RequestAsync(Post, 2);
     }
@@ -125,6 +125,6 @@ public sealed class EventTests : IAsyncLifetime
         await _recorder.DisposeAsync();
 
         Assert.Equal(10, _server.Requests.Count);
-        _recorder.Publish(Pod, "Reason", "too late"); // is dropped, and nothing breaks
+        _recorder.Publish(Pod, "Reason", "too late"); // dropped without an error
     }
 }

@@ -9,11 +9,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>What to answer a request with.</summary>
+/// <summary>Writes the response to a request.</summary>
 internal delegate Task Answer(HttpContext context);
 
-/// <summary>An API server that says what the test has written for it, request by request. Each route, "GET
-/// /api/v1/pods" or "WATCH /api/v1/pods", has answers of its own; the last is given for ever.</summary>
+/// <summary>A scripted API server. Each route, such as "GET /api/v1/pods" or "WATCH /api/v1/pods", has a queue of
+/// responses, and its last response repeats indefinitely.</summary>
 internal sealed class FakeApiServer : IAsyncDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
@@ -65,7 +65,7 @@ internal sealed class FakeApiServer : IAsyncDisposable
             queue.Enqueue(answer);
     }
 
-    /// <summary>Waits for the request of that number, from 1, on a route.</summary>
+    /// <summary>Waits for the nth request on a route, counting from 1.</summary>
     public async Task<RecordedRequest> RequestAsync(string route, int number = 1)
     {
         while (true)

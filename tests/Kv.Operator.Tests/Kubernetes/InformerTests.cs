@@ -276,7 +276,7 @@ public sealed class InformerTests : IAsyncLifetime
         Assert.Equal("1", _informer.Get(new ObjectKey("n", "a"))?.ResourceVersion());
     }
 
-    /// <summary>Connections tell of it as of a cancellation, though nobody has cancelled anything.</summary>
+    /// <summary>A connect timeout surfaces as a cancellation, although the caller cancelled nothing.</summary>
     [Fact]
     public async Task A_connection_that_cannot_be_made_in_time_is_tried_again()
     {
@@ -312,7 +312,7 @@ public sealed class InformerTests : IAsyncLifetime
         Assert.Equal(TimeSpan.FromMinutes(4), _informer.SinceContact);
     }
 
-    /// <summary>The same with a field that is no list where one has to be.</summary>
+    /// <summary>Makes the pod unreadable by replacing a list with a number.</summary>
     private static string Spoilt(string pod) => pod.Replace("[]", "7", StringComparison.Ordinal);
 
     private void Start(
@@ -326,7 +326,7 @@ public sealed class InformerTests : IAsyncLifetime
         _bench.Running = _informer.RunAsync(_bench.Stop);
     }
 
-    /// <summary>Lets a pause after a failure pass, of which at least so much is expected.</summary>
+    /// <summary>Advances the clock past a retry backoff, which must be at least this long.</summary>
     private async Task RestAsync(double leastSeconds = 0.8)
     {
         await _bench.Time.WaitForTimerAsync(
@@ -345,7 +345,7 @@ public sealed class InformerTests : IAsyncLifetime
     private static string Describe(EntityChange<V1Pod> change) =>
         $"{change.Type} {change.New.Name()} {change.New.ResourceVersion()}";
 
-    /// <summary>Fails the first request as a connection does that cannot be made in time.</summary>
+    /// <summary>Fails the first request with a simulated connect timeout.</summary>
     private sealed class LateConnection : ICredential
     {
         private int _asked;

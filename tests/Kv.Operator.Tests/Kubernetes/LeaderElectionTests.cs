@@ -54,7 +54,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
             Time.Advance(TimeSpan.FromSeconds(2.5));
         }
 
-        await WaitForPauseAsync(); // 12.5 s have passed, and the last turn was in vain
+        await WaitForPauseAsync(); // after 12.5 s, the last attempt still failed
         Time.Advance(TimeSpan.FromSeconds(2.5));
         await Task.WhenAny(acquiring, WaitForPauseAsync());
         Time.Advance(TimeSpan.FromSeconds(2.5));
@@ -95,7 +95,8 @@ public sealed class LeaderElectionTests : IAsyncLifetime
         Assert.InRange(Time.GetElapsedTime(start), TimeSpan.FromSeconds(9), TimeSpan.FromSeconds(14.9));
     }
 
-    /// <summary>The others have seen it from when it was written, however late the answer is.</summary>
+    /// <summary>Other candidates can see the Lease as soon as it is written, even if the response is delayed.
+    /// </summary>
     [Fact]
     public async Task A_lease_counts_from_when_it_was_asked_for()
     {
@@ -163,7 +164,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
         var acquiring = Enumerable.Range(0, 8).Select(each => Elector($"e{each}").AcquireAsync(_bench.Stop)).ToList();
 
         await Task.WhenAny(acquiring).WaitAsync(Deadline);
-        await Soon.IsTrueAsync(() => // all have had their turn
+        await Soon.IsTrueAsync(() => // every candidate has tried once
             _bench.Server.Requests.Count(each => each.Route.StartsWith("GET", StringComparison.Ordinal)) >= 8);
 
         Assert.Equal(1, acquiring.Count(each => each.IsCompleted));
@@ -178,7 +179,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
         time ?? Time,
         new Jitter(new Random(1)));
 
-    /// <summary>Lets time pass until the lease has been written so often.</summary>
+    /// <summary>Advances the clock and waits until the Lease has been written this many times.</summary>
     private async Task TurnAsync(int writes)
     {
         await WaitForPauseAsync();
@@ -189,7 +190,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     private Task WaitForPauseAsync() =>
         Time.WaitForTimerAsync(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2.5));
 
-    /// <summary>Lets time pass once what is to come waits for it, or has come.</summary>
+    /// <summary>Advances the clock once the task is waiting on a timer or has completed.</summary>
     private async Task PassAsync(Task ending, TimeSpan time)
     {
         await Task.WhenAny(
@@ -197,7 +198,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
         Time.Advance(time);
     }
 
-    /// <summary>The same clock, by somebody who has the date wrong.</summary>
+    /// <summary>The same clock with its wall time one day ahead.</summary>
     private sealed class ManualTimeAhead(ManualTime time) : TimeProvider
     {
         public override long TimestampFrequency => time.TimestampFrequency;

@@ -3,17 +3,17 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>A lease as a server keeps it: every write must say which version it replaces.</summary>
+/// <summary>A fake Lease endpoint. Every write must carry the current resource version.</summary>
 internal sealed class LeaseServer
 {
     private readonly Lock _gate = new();
     private JsonNode? _lease;
     private int _version;
 
-    /// <summary>Whether it does not answer at all.</summary>
+    /// <summary>Whether the server leaves requests unanswered.</summary>
     public volatile bool IsDown;
 
-    /// <summary>Ends when what was written may be answered.</summary>
+    /// <summary>Responses to writes are held until this task completes.</summary>
     public Task MayAnswer { get; set; } = Task.CompletedTask;
 
     public JsonNode? Spec
@@ -34,7 +34,7 @@ internal sealed class LeaseServer
         }
     }
 
-    /// <summary>As if another had taken it.</summary>
+    /// <summary>Simulates another candidate taking the Lease.</summary>
     public void Seize(string holder)
     {
         lock (_gate)

@@ -17,7 +17,7 @@ public sealed class PetStatus : ApiModel
     public string? Mood { get; set; }
 }
 
-/// <summary>Does what the test says, and tells of every call.</summary>
+/// <summary>A controller with test-supplied behaviour that records every call.</summary>
 internal sealed class PetController : IEntityController<Pet>
 {
     private readonly System.Threading.Channels.Channel<string> _calls =

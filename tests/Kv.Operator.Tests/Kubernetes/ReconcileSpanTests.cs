@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>What a collector gets of an operator: passes and figures.</summary>
+/// <summary>Tests the reconcile spans and metrics that the operator exports to a collector.</summary>
 public sealed class ReconcileSpanTests
 {
     private const string Pets = "/apis/example.io/v1/pets";

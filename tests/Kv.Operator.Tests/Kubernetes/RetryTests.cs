@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>What is sent again and what is not.</summary>
+/// <summary>Tests which requests are retried.</summary>
 public sealed class RetryTests : IAsyncLifetime
 {
     private const string Pods = "/api/v1/namespaces/n/pods";

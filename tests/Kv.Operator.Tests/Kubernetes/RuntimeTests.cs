@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>How the process starts and how it ends.</summary>
+/// <summary>Tests operator startup and shutdown.</summary>
 public sealed class RuntimeTests : IAsyncLifetime
 {
     private const string List = "GET /apis/example.io/v1/pets";
@@ -53,7 +53,7 @@ public sealed class RuntimeTests : IAsyncLifetime
         Assert.Equal("me", (string?)Leases.Spec?["holderIdentity"]);
         await _bench.StopAsync();
         await running.WaitAsync(Deadline);
-        Assert.Equal("", (string?)Leases.Spec?["holderIdentity"]); // released, once all had ended
+        Assert.Equal("", (string?)Leases.Spec?["holderIdentity"]); // released after all work stopped
     }
 
     [Fact]
@@ -75,14 +75,14 @@ public sealed class RuntimeTests : IAsyncLifetime
         Assert.True(runtime.Ready.Run().IsHealthy);
         Assert.False(runtime.Working.IsCompleted);
         Assert.Equal(0, _controller.Waiting);
-        Assert.Matches( // nor does it keep what it would have to do
+        Assert.Matches( // a standby queues no work either
             "(?m)^workqueue_depth\\{[^}]*name=\"pets\"[^}]*\\} 0$", _bench.Metrics.Exporter.Write());
         await _bench.StopAsync();
         await running.WaitAsync(Deadline);
         Assert.Equal("other", (string?)Leases.Spec?["holderIdentity"]);
     }
 
-    /// <summary>So that an alert on operators that do not lead holds for it, too.</summary>
+    /// <summary>This keeps the alert for a missing leader valid without leader election.</summary>
     [Fact]
     public async Task Without_an_election_it_works_at_once_and_says_that_it_leads()
     {
@@ -166,7 +166,7 @@ public sealed class RuntimeTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.NotFound, missing.StatusCode);
     }
 
-    /// <summary>Two Prometheis, or one and a person who looks.</summary>
+    /// <summary>Scrapes can overlap, for example from two Prometheus servers.</summary>
     [Fact]
     public void Who_reads_the_figures_while_another_begins_to_gets_all_of_them()
     {

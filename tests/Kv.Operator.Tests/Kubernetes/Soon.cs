@@ -1,6 +1,6 @@
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>Waits for what no event tells of.</summary>
+/// <summary>Polls for a condition that has no event to wait on.</summary>
 internal static class Soon
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);

@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>An authority that vouches for whatever a test wants.</summary>
+/// <summary>A CA that issues any certificate that a test needs.</summary>
 internal sealed class TestAuthority : IDisposable
 {
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -20,7 +20,7 @@ internal sealed class TestAuthority : IDisposable
 
     public byte[] Pem => Encoding.ASCII.GetBytes(_root.ExportCertificatePem());
 
-    /// <summary>For an address or a DNS name, and the subject of that name.</summary>
+    /// <summary>Issues a certificate with this IP address or DNS name as its subject and alternative name.</summary>
     public (string Certificate, string Key) Issue(string name)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -6,7 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>Whom the client believes to be the server, and how it shows who it is.</summary>
+/// <summary>Tests server verification and client certificates.</summary>
 public sealed class TlsTests : IDisposable
 {
     private const string Address = "127.4.7.1";
@@ -30,7 +30,7 @@ public sealed class TlsTests : IDisposable
 
         Assert.True(await IsBelievedAsync(server, _authority));
         Assert.False(await IsBelievedAsync(server, stranger));
-        Assert.False(await IsBelievedAsync(server, authority: null)); // whom the machine trusts
+        Assert.False(await IsBelievedAsync(server, authority: null)); // the system's roots
     }
 
     [Fact]

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
-/// <summary>A watch that the test speaks through, for as long as it likes.</summary>
+/// <summary>A watch response that the test writes to and keeps open as needed.</summary>
 internal sealed class WatchFeed
 {
     private readonly Channel<(string? Text, bool Aborts)> _lines =
@@ -18,21 +18,21 @@ internal sealed class WatchFeed
         return this;
     }
 
-    /// <summary>Sends what need not be a whole line.</summary>
+    /// <summary>Sends raw text, which may be a partial line.</summary>
     public WatchFeed SendRaw(string text)
     {
         Assert.True(_lines.Writer.TryWrite((text, false)));
         return this;
     }
 
-    /// <summary>Ends it as servers do when its time is over.</summary>
+    /// <summary>Ends the watch normally, as a server does at its timeout.</summary>
     public WatchFeed End()
     {
         _lines.Writer.Complete();
         return this;
     }
 
-    /// <summary>Ends it as a broken connection does.</summary>
+    /// <summary>Aborts the connection.</summary>
     public WatchFeed Cut()
     {
         Assert.True(_lines.Writer.TryWrite((null, true)));
@@ -43,7 +43,7 @@ internal sealed class WatchFeed
     {
         context.Response.ContentType = "application/json";
         await context.Response.StartAsync();
-        await context.Response.Body.FlushAsync(); // or the headers wait for the first event
+        await context.Response.Body.FlushAsync(); // send the headers before the first event
         using var either = CancellationTokenSource.CreateLinkedTokenSource(
             context.RequestAborted, (CancellationToken)context.Items["closing"]!);
         try
@@ -62,7 +62,7 @@ internal sealed class WatchFeed
         }
         catch (OperationCanceledException)
         {
-            // The client has gone, or the test is over.
+            // The client disconnected, or the test is over.
         }
     }
 }

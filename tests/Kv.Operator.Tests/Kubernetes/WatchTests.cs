@@ -60,7 +60,7 @@ public sealed class WatchTests : IAsyncLifetime
 
         Assert.True(await events.MoveNextAsync());
         Assert.Equal(filler, events.Current.Entity.Status.Message);
-        Assert.Equal((WatchEventType.Added, "5"), await NextAsync(events)); // the last had no newline
+        Assert.Equal((WatchEventType.Added, "5"), await NextAsync(events)); // the last event had no newline
         Assert.False(await events.MoveNextAsync());
     }
 

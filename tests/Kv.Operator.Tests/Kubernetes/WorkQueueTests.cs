@@ -126,8 +126,8 @@ public sealed class WorkQueueTests : IDisposable
         _queue.Done(b);
     }
 
-    /// <summary>Against a model that says only what is promised: no key is with two workers; every key that was added
-    /// after it was last taken is given out in the end; nothing is given out that was not added.</summary>
+    /// <summary>Checks the queue's guarantees against a model: no key is held by two workers, every key added since it
+    /// was last taken is eventually delivered, and only added keys are delivered.</summary>
     [Theory]
     [Seeds(100)]
     public async Task Keeps_its_promises_whatever_happens(int seed)

@@ -6,7 +6,7 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Tests.Members;
 
-/// <summary>How the operator gives up history when a store is full.</summary>
+/// <summary>Tests how the operator compacts a full database.</summary>
 public sealed class CompactionTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -23,8 +23,8 @@ public sealed class CompactionTests
         Assert.True(asked.Physical);
     }
 
-    /// <summary>Nothing can be written to a full store, so that a second attempt finds the revision of the first; and
-    /// others may give up history as well, between the look and the request.</summary>
+    /// <summary>A full database accepts no writes, so a second attempt compacts to the same revision. Another client
+    /// may also compact first.</summary>
     [Fact]
     public async Task What_was_given_up_before_or_by_somebody_else_meanwhile_is_as_good()
     {
@@ -51,8 +51,8 @@ public sealed class CompactionTests
         Assert.Equal($"demo-0 could not compact the key history: no ({code})", refused.Message);
     }
 
-    /// <summary>What is shortened next is the shorter the more is gone by then; to have it gone takes a large store
-    /// longer than a change of members takes.</summary>
+    /// <summary>The operator waits for physical compaction so that defragmentation frees more space. On a large
+    /// database that takes longer than a membership change.</summary>
     [Fact]
     public async Task A_large_store_is_given_its_time()
     {
@@ -79,7 +79,7 @@ public sealed class CompactionTests
     {
         public const long Revision = 7;
 
-        /// <summary>How requests to give up history are answered; as done if null.</summary>
+        /// <summary>The error for Compact requests; null for success.</summary>
         public Status? Refusal { get; init; }
 
         public List<CompactionRequest> Asked { get; } = [];

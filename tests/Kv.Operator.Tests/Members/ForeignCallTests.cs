@@ -8,7 +8,7 @@ using Kv.Operator.Trust;
 
 namespace Kv.Operator.Tests.Members;
 
-/// <summary>What is told of an etcd that does not answer.</summary>
+/// <summary>Tests the error messages for an external etcd that does not respond.</summary>
 public sealed class ForeignCallTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -21,8 +21,8 @@ public sealed class ForeignCallTests
     private static readonly IssuedCertificate Leaf = Authority.Issue(
         "etcd", ["etcd.site"], Now, TimeSpan.FromDays(1), RandomNumberGenerator.GetBytes(16));
 
-    /// <summary>In TLS 1.3 a server learns of a certificate only when its client holds the handshake for done, and the
-    /// alert that says why it ends is often lost.</summary>
+    /// <summary>In TLS 1.3 the server checks the client certificate after the client considers the handshake complete,
+    /// and its alert is often lost.</summary>
     [Fact]
     public async Task One_that_ends_the_connection_after_it_was_shown_a_certificate_may_not_trust_it()
     {
@@ -63,7 +63,7 @@ public sealed class ForeignCallTests
             new GrpcMemberCalls(channels, TimeProvider.System).AskForeignAsync(endpoint, CancellationToken.None));
     }
 
-    // Shakes hands with all who come, and then ends the connection without a word.
+    // Completes each TLS handshake, then closes the connection without an alert.
     private static async Task ServeAsync(TcpListener listener, CancellationToken stop)
     {
         using var certificate = X509Certificate2.CreateFromPem(Leaf.Certificate, Leaf.Key);
@@ -85,7 +85,7 @@ public sealed class ForeignCallTests
         }
         catch (OperationCanceledException)
         {
-            // That is how it ends.
+            // Expected at shutdown.
         }
     }
 }

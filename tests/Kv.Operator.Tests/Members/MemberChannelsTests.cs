@@ -17,7 +17,7 @@ public sealed class MemberChannelsTests
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Pods are asked by their addresses, and their certificates are for names.</summary>
+    /// <summary>Pods are called by IP address, but their certificates contain DNS names.</summary>
     [Fact]
     public async Task A_member_is_asked_at_its_address_by_the_name_in_its_certificate()
     {
@@ -32,12 +32,12 @@ public sealed class MemberChannelsTests
     {
         Exception? fault = await Record.ExceptionAsync(() => GreetAsync("*.other-peers.space.svc.cluster.local"));
 
-        // What the server sees of it: a refusal in the handshake, or a connection that ends after it.
+        // The server sees either a failed handshake or a connection that closes after it.
         Assert.True(fault is IOException or AuthenticationException, fault?.ToString());
     }
 
-    /// <summary>Lets a channel connect to a server with a certificate for that name.</summary>
-    /// <returns>For which host it asked, and whether it showed a certificate.</returns>
+    /// <summary>Connects a channel to a server whose certificate has the given name.</summary>
+    /// <returns>The SNI host name, and whether the client sent a certificate.</returns>
     private static async Task<(string? Asked, bool HasShown)> GreetAsync(string name)
     {
         DateTimeOffset now = DateTimeOffset.UtcNow;
@@ -63,13 +63,13 @@ public sealed class MemberChannelsTests
         {
             var why = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(Patience));
 
-            // What the server sees of it does not say why.
+            // The server's exception lacks the cause, so add the client's.
             throw new IOException(why.Status.Detail, ended);
         }
         finally
         {
             await over.CancelAsync();
-            await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync); // nobody answered
+            await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync); // the server never responds
         }
     }
 
@@ -90,7 +90,7 @@ public sealed class MemberChannelsTests
             },
             cancelled);
 
-        // Whether the other side has accepted shows in what it says next: HTTP/2 begins with it.
+        // The client sends the HTTP/2 preface only if it accepted the certificate.
         byte[] preface = new byte[3];
         await stream.ReadExactlyAsync(preface, cancelled);
         Assert.Equal("PRI"u8.ToArray(), preface);

@@ -13,9 +13,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Monitoring;
 
-/// <summary>A sandbox with the operator as its chart installs it, and a real Prometheus that scrapes what the monitors
-/// of the chart choose, and judges by the chart's alerts. These fire at once: what they wait for is known from their
-/// unit tests.</summary>
+/// <summary>A sandbox with the operator's chart and a real Prometheus that uses the chart's monitors and alerts. The
+/// alerts fire without their "for" delays, which their unit tests cover.</summary>
 public sealed class MonitoredSandbox : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
@@ -44,7 +43,7 @@ public sealed class MonitoredSandbox : IAsyncLifetime
     /// <summary>All alerts of the chart.</summary>
     internal IReadOnlyList<JsonObject> Rules { get; private set; } = [];
 
-    /// <summary>Waits until something is so, while Prometheus is told of pods that come and go.</summary>
+    /// <summary>Waits for a condition while keeping Prometheus's pod targets up to date.</summary>
     internal async Task UntilAsync(string what, Func<Task<string?>> missing)
     {
         using var timer = new PeriodicTimer(Look);
@@ -76,14 +75,14 @@ public sealed class MonitoredSandbox : IAsyncLifetime
         return isReady ? null : cluster["status"]?.ToJsonString() ?? "no status";
     });
 
-    /// <summary>Where a member serves clients.</summary>
+    /// <summary>A member's client URL.</summary>
     internal async Task<string> UrlOfAsync(string member)
     {
         JsonObject pod = await Client.GetAsync(ObjectPath.Core("pods", "default", member));
         return $"http://{pod.Text("status", "podIP")}:2379";
     }
 
-    /// <summary>The real etcdctl.</summary>
+    /// <summary>Runs the real etcdctl.</summary>
     internal static Task<(int Code, string Output, string Error)> EtcdctlAsync(string[] urls, params string[] words)
     {
         var start = new ProcessStartInfo("etcdctl", ["--endpoints", string.Join(',', urls), .. words]);
@@ -108,7 +107,7 @@ public sealed class MonitoredSandbox : IAsyncLifetime
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(ChartFiles.Operator, Values);
         Rules = await WriteConfigAsync(rendered);
 
-        // The API server has no definitions of monitors: they are for the operator of Prometheus, which is not here.
+        // Disable the monitors, because the Prometheus Operator's CRDs are not installed.
         await _helm.RunAsync(
             ["install", "rel", ChartFiles.Operator, "--namespace", "site", "--create-namespace", "--wait",
                 "--timeout", "100s", .. Values,
@@ -127,7 +126,7 @@ public sealed class MonitoredSandbox : IAsyncLifetime
         _folder.Dispose();
     }
 
-    /// <summary>What to scrape beside the pods.</summary>
+    /// <summary>Sets a scrape target that is not a pod.</summary>
     internal async Task AddTargetAsync(string address, JsonObject labels)
     {
         string text = new JsonArray(
@@ -145,7 +144,7 @@ public sealed class MonitoredSandbox : IAsyncLifetime
         _known = text;
     }
 
-    /// <summary>Under another name first: Prometheus reads the file as soon as it is there.</summary>
+    /// <summary>Writes atomically, because Prometheus reads the file as soon as it appears.</summary>
     private async Task WriteAsync(string name, string text)
     {
         await File.WriteAllTextAsync(_folder[$"{name}.new"], text);

@@ -3,13 +3,13 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Monitoring;
 
-/// <summary>What the operator of Prometheus makes of a PodMonitor, and what Prometheus finds of pods by itself: the
-/// Prometheus of the tests is told both by files. Debian's knows no Kubernetes.</summary>
+/// <summary>Emulates the Prometheus Operator and Kubernetes pod discovery with files, because Debian's Prometheus lacks
+/// Kubernetes discovery.</summary>
 internal static class PodMonitors
 {
     private const string Meta = "__meta_kubernetes_";
 
-    /// <summary>A job of Prometheus' configuration.</summary>
+    /// <summary>Converts a PodMonitor to a scrape job.</summary>
     public static JsonObject ScrapeConfig(JsonObject monitor, string targets)
     {
         JsonObject endpoint = monitor.Items("spec", "podMetricsEndpoints").Single();
@@ -44,7 +44,7 @@ internal static class PodMonitors
         };
     }
 
-    /// <summary>A target for each port of each pod that runs, with what is known of it.</summary>
+    /// <summary>One target, with discovery labels, for each port of each running pod.</summary>
     public static JsonArray Targets(IEnumerable<JsonObject> pods)
     {
         var targets = new JsonArray();
@@ -81,7 +81,7 @@ internal static class PodMonitors
         ["target_label"] = target,
     };
 
-    /// <summary>A name as Prometheus writes it.</summary>
+    /// <summary>Converts a name to a valid Prometheus label name.</summary>
     private static string Word(string name) =>
         string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '_'));
 }

@@ -16,7 +16,7 @@ internal sealed class PrometheusRun : IDisposable
     private readonly HttpClient _http;
     private readonly Process _process;
 
-    /// <param name="folder">For its data, and where <c>prometheus.yml</c> stands.</param>
+    /// <param name="folder">Holds the data and <c>prometheus.yml</c>.</param>
     public PrometheusRun(string folder)
     {
         IPAddress address = IPAddress.Loopback;
@@ -36,7 +36,7 @@ internal sealed class PrometheusRun : IDisposable
         _process.BeginErrorReadLine();
     }
 
-    /// <summary>What it has to complain about.</summary>
+    /// <summary>The logged warnings and errors.</summary>
     public IEnumerable<string> Complaints => _lines.Where(line => Levels.Any(
         level => line.Contains($"level={level}", StringComparison.Ordinal)));
 
@@ -44,7 +44,7 @@ internal sealed class PrometheusRun : IDisposable
 
     public string Log => string.Join('\n', _lines);
 
-    /// <summary>The series that an expression comes to now; the test fails if it is none.</summary>
+    /// <summary>Runs an instant query. Fails the test if the expression is invalid.</summary>
     public async Task<IReadOnlyList<JsonObject>> QueryAsync(string expression)
     {
         var form = new FormUrlEncodedContent([KeyValuePair.Create("query", expression)]);
@@ -54,15 +54,15 @@ internal sealed class PrometheusRun : IDisposable
         return [.. answer.Items("data", "result")];
     }
 
-    /// <summary>All names of figures that it has.</summary>
+    /// <summary>All known metric names.</summary>
     public async Task<IReadOnlyList<string>> NamesAsync() =>
         [.. (await GetAsync("label/__name__/values"))["data"]!.AsArray().Select(name => name!.GetValue<string>())];
 
     public async Task<IReadOnlyList<JsonObject>> TargetsAsync() =>
         [.. (await GetAsync("targets?state=active")).Items("data", "activeTargets")];
 
-    /// <summary>What fires: names of alerts, each with the cluster that it is about, if it is about one.</summary>
-    /// <param name="within">Also what has fired within this time, be it for a moment.</param>
+    /// <summary>The firing alerts, each with its cluster, if any.</summary>
+    /// <param name="within">Also includes alerts that fired at any point in this period.</param>
     public async Task<IReadOnlySet<(string Alert, string Cluster)>> FiringAsync(TimeSpan within = default)
     {
         const string Firing = "ALERTS{alertstate=\"firing\"}";

@@ -10,9 +10,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Monitoring;
 
-/// <summary>A real Prometheus scrapes an operator, a cluster of ours that is well, and a real etcd: it takes all that
-/// it is told, every panel of every dashboard shows something, every figure of an alert is there, and nothing
-/// fires.</summary>
+/// <summary>A real Prometheus scrapes the operator, a healthy cluster and an etcd. All scrapes must succeed, every
+/// dashboard panel must have data, every alert's metrics must exist, and no alert may fire.</summary>
 [Collection(ScenarioCollection.Name)]
 public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<MonitoredSandbox>
 {
@@ -21,12 +20,12 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
     private static readonly string[] OfMembers = ["clusters.json", "member.json"];
     private static readonly string[] All = [.. OfMembers, "operator.json"];
 
-    /// <summary>What these show has not happened: nothing is wrong. <see cref="StagedAlertTests"/> sees it
-    /// happen.</summary>
+    /// <summary>Panels that have data only after a failure; <see cref="StagedAlertTests"/> covers them.</summary>
     private static readonly string[] EmptyWhileWell =
         ["Degraded clusters by reason", "Failed gRPC requests", "Peer send failures"];
 
-    /// <summary>What an etcd that has no operator and no peers cannot say; it counts ranges from 3.6 on.</summary>
+    /// <summary>Panels without data for a single etcd with no operator. etcd measures range latency only since 3.6.
+    /// </summary>
     private static readonly string[] EmptyForEtcd =
     [
         .. EmptyWhileWell, "Clusters", "Peer round-trip time, p99", "Peer traffic", "Range latency",
@@ -76,7 +75,7 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
         }
     }
 
-    /// <summary>Something of all that panels tell.</summary>
+    /// <summary>Sends requests of every kind that the panels show.</summary>
     private static async Task LoadAsync(string url, string file)
     {
         foreach (string line in new[]
@@ -117,7 +116,7 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
         return targets.Count == 5 ? unwell : [.. unwell, $"{targets.Count} targets"]; // 3 members, operator, etcd
     }
 
-    /// <summary>What dashboards ask for in vain: the values of their variables, then panel by panel.</summary>
+    /// <summary>The dashboard variables and panels whose queries return no data.</summary>
     private async Task<IReadOnlyList<string>> EmptyAsync(
         string space, string job, IReadOnlyList<string> dashboards, IReadOnlyList<string> allowed)
     {
@@ -144,7 +143,8 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
         return empty;
     }
 
-    /// <summary>As Grafana fills it in. The operator's figures of itself are of its own namespace.</summary>
+    /// <summary>Substitutes dashboard variables as Grafana does. The operator's own metrics are in its own namespace.
+    /// </summary>
     private static string In(string dashboard, string space, string job, string text) => text
         .Replace("$namespace", dashboard == "operator.json" ? "site" : space, StringComparison.Ordinal)
         .Replace("$job", job, StringComparison.Ordinal)

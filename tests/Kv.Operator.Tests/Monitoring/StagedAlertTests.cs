@@ -7,13 +7,14 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Monitoring;
 
-/// <summary>What alerts are for is done to real clusters and an operator, and they fire in a real Prometheus.</summary>
+/// <summary>Causes real failures in clusters and the operator, and checks that the alerts fire in a real Prometheus.
+/// </summary>
 public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<MonitoredSandbox>
 {
     private const string One = """{ "replicas": 1, "storage": { "size": "1Gi" } }""";
 
-    /// <summary>What cannot be done here within minutes. Their expressions are tried by promtool on series that are
-    /// made up, and all figures in them are scraped (<see cref="ScrapeTests"/>).</summary>
+    /// <summary>Alerts that cannot be triggered here within minutes. promtool tests them on synthetic series, and
+    /// <see cref="ScrapeTests"/> checks that their metrics exist.</summary>
     private static readonly Dictionary<string, string> NotStaged = new()
     {
         ["KvClusterCorrupt"] = "takes members of different data, and too few others to replace them",
@@ -58,7 +59,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         Assert.Equal(site.Rules.Select(rule => rule.Text("alert")!).Distinct().Order(), staged.Order());
     }
 
-    /// <summary>All is calm, something happens, and the alerts that are for it fire.</summary>
+    /// <summary>Waits until the alerts are inactive, causes the failure, and waits for them to fire.</summary>
     private async Task StageAsync(
         List<string> staged, Func<Task> happen, params (string Alert, string Cluster)[] alerts)
     {
@@ -73,8 +74,8 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
     private static string? Names(IEnumerable<(string Alert, string Cluster)> alerts) =>
         string.Join(", ", alerts) is { Length: > 0 } names ? names : null;
 
-    /// <summary>Three clusters, and a fourth that cannot be; a schedule for which there is no clock; a certificate that
-    /// nobody renewed.</summary>
+    /// <summary>Creates three valid clusters and an invalid one, a schedule with an unknown time zone, and an expiring
+    /// certificate.</summary>
     private async Task BeginAsync()
     {
         TestCertificate old = new TestAuthority().Issue("small", new() { End = TimeSpan.FromHours(12) });
@@ -100,7 +101,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         await site.UntilReadyAsync("small");
     }
 
-    /// <summary>Paused as soon as there is a learner, a cluster gives no vote.</summary>
+    /// <summary>Pauses the cluster as soon as it has a learner, so that the learner is not promoted.</summary>
     private async Task LearnAsync()
     {
         await ChangeAsync("demo", """{ "replicas": 3 }""");
@@ -109,7 +110,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         await ChangeAsync("demo", """{ "paused": true }""");
     }
 
-    /// <summary>A store up to its quota, and a snapshot that nobody takes.</summary>
+    /// <summary>Fills a database to its quota and requests a snapshot that cannot succeed.</summary>
     private async Task FillAsync()
     {
         await ChangeAsync("demo", """{ "paused": false }""");
@@ -143,7 +144,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         Assert.Fail($"After {PutsMax} puts there is still room.");
     }
 
-    /// <summary>Two members on the only node that they may run on, and two on both nodes of a zone.</summary>
+    /// <summary>Puts two members of one cluster on the same node, and two of another in the same zone.</summary>
     private async Task CrowdAsync()
     {
         await ChangeAsync("crowd", """{ "replicas": 2 }""");
@@ -187,7 +188,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         await site.UntilReadyAsync("demo");
     }
 
-    /// <summary>Two of three members are gone, and their operator may not make them anew.</summary>
+    /// <summary>Deletes two of three pods while the cluster is paused, so that they are not recreated.</summary>
     private async Task LoseQuorumAsync()
     {
         await ChangeAsync("demo", """{ "paused": true }""");

@@ -11,8 +11,8 @@ using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Tests.Objects;
 
-/// <summary>The objects made of a few specifications, in full. A change of one of these files is a change that
-/// restarts members of every such cluster.</summary>
+/// <summary>Compares the objects built from sample specs with golden files. A change to a golden pod restarts the
+/// members of every cluster with such a spec.</summary>
 public sealed class GoldenTests
 {
     private const string Rewrite = "KV_REWRITE";

@@ -9,7 +9,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Objects;
 
-/// <summary>What the real node does with the words that a pod is made of.</summary>
+/// <summary>Runs the real kv-node with the arguments of a generated pod.</summary>
 public sealed class ResumeTests : IDisposable
 {
     private static readonly ClusterLayout Demo = new(
@@ -24,7 +24,7 @@ public sealed class ResumeTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>It is told of nobody else, so it has nobody to ask who it is; and it may not form a cluster.</summary>
+    /// <summary>The member has no peers to fetch its identity from, and must not bootstrap a cluster.</summary>
     [Fact]
     public async Task A_member_that_is_to_resume_on_an_emptied_volume_ends_at_once_and_says_why()
     {
@@ -37,8 +37,8 @@ public sealed class ResumeTests : IDisposable
         Assert.DoesNotContain("ready to serve", log, StringComparison.Ordinal);
     }
 
-    /// <summary>That is where a forwarded port comes in. The pod has a network of its own, as on any
-    /// Kubernetes.</summary>
+    /// <summary>Port forwarding connects to localhost. The test gives the pod its own network namespace, as Kubernetes
+    /// does.</summary>
     [Fact]
     public async Task A_member_is_reached_at_localhost_of_its_pod()
     {

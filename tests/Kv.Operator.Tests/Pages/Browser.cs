@@ -7,8 +7,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Pages;
 
-/// <summary>A real Chromium without a screen, driven by its DevTools protocol: one socket, requests with numbers,
-/// answers by number, and events of the tabs.</summary>
+/// <summary>A headless Chromium, driven over one DevTools WebSocket that carries numbered requests and tab events.
+/// </summary>
 public sealed class Browser : IAsyncLifetime
 {
     private const string Announcement = "DevTools listening on ";
@@ -24,7 +24,7 @@ public sealed class Browser : IAsyncLifetime
     private Task _reading = Task.CompletedTask;
     private int _number;
 
-    /// <summary>Told of every event: the tab, the name, what is told.</summary>
+    /// <summary>Raised for each DevTools event, with its tab, name and parameters.</summary>
     public event Action<string, string, JsonObject>? Happened;
 
     public async ValueTask InitializeAsync()
@@ -73,7 +73,7 @@ public sealed class Browser : IAsyncLifetime
         _folder.Dispose();
     }
 
-    /// <summary>Opens a new tab of a size, for somebody who likes it light or dark.</summary>
+    /// <summary>Opens a tab with the given size and colour scheme.</summary>
     public async Task<BrowserTab> OpenAsync(int width, int height, bool isDark)
     {
         JsonObject target = await CallAsync("", "Target.createTarget", new() { ["url"] = "about:blank" });
@@ -87,7 +87,7 @@ public sealed class Browser : IAsyncLifetime
         return tab;
     }
 
-    /// <summary>Asks, and waits for the answer.</summary>
+    /// <summary>Sends a DevTools command and waits for its result.</summary>
     internal async Task<JsonObject> CallAsync(string session, string method, JsonObject parameters)
     {
         int number = Interlocked.Increment(ref _number);

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Operator.Tests.Pages;
 
-/// <summary>A tab of a browser: what it shows, what it asked for, and what it complained about.</summary>
+/// <summary>A browser tab that records its requests and console errors.</summary>
 public sealed class BrowserTab : IAsyncDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
@@ -21,10 +21,10 @@ public sealed class BrowserTab : IAsyncDisposable
         browser.Happened += Take;
     }
 
-    /// <summary>What stands in its console: scripts that failed, and whatever the policy of the page refused.</summary>
+    /// <summary>Console messages, such as script errors and Content-Security-Policy violations.</summary>
     public IReadOnlyCollection<string> Complaints => _complaints;
 
-    /// <summary>All that it has asked for.</summary>
+    /// <summary>All requests that the tab has made.</summary>
     public IReadOnlyCollection<string> Requests => _requests;
 
     public async ValueTask DisposeAsync()
@@ -35,7 +35,7 @@ public sealed class BrowserTab : IAsyncDisposable
 
     public Task ForbidScriptsAsync() => AskAsync("Emulation.setScriptExecutionDisabled", new() { ["value"] = true });
 
-    /// <summary>Goes there, and waits until it is loaded.</summary>
+    /// <summary>Navigates to a URL and waits for the page to load.</summary>
     public async Task GoAsync(Uri address)
     {
         _loaded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -56,7 +56,7 @@ public sealed class BrowserTab : IAsyncDisposable
         return answer["result"]!["value"]?.DeepClone();
     }
 
-    /// <summary>Waits until an expression is true; the page is looked at again whenever it has changed.</summary>
+    /// <summary>Waits until an expression is true, re-evaluating it on every DOM change.</summary>
     public Task UntilAsync(string expression) => EvaluateAsync(
         $$"""
         new Promise((resolve, reject) => {
@@ -82,7 +82,7 @@ public sealed class BrowserTab : IAsyncDisposable
         }
     }
 
-    /// <summary>What is to be seen, as PNG; all of the page if it is longer than the window.</summary>
+    /// <summary>Takes a PNG screenshot of the viewport or the whole page.</summary>
     public async Task<byte[]> PictureAsync(bool isWhole)
     {
         JsonObject answer = await AskAsync("Page.captureScreenshot", new()

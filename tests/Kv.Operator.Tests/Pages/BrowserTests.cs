@@ -3,9 +3,8 @@ using Kv.Operator.Pages;
 
 namespace Kv.Operator.Tests.Pages;
 
-/// <summary>The page in a real Chromium: it looks like something, can be read in light and dark, on a narrow screen and
-/// by keyboard, is refreshed as things happen, and needs no script for it. With <c>KV_PAGES=FOLDER</c> the pictures are
-/// kept there.</summary>
+/// <summary>Tests the status page in Chromium: rendering, light and dark themes, narrow screens, keyboard access, live
+/// updates, and use without scripts. Set <c>KV_PAGES=FOLDER</c> to keep the screenshots.</summary>
 public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
 {
     private const int Width = 1180;
@@ -13,8 +12,8 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
     private const int Narrow = 360;
     private const int Tablet = 650; // tables keep their columns, and scroll
 
-    /// <summary>Texts whose contrast is less than WCAG 2.1 asks for at level AA (1.4.3): 4.5 to 1, or 3 to 1 where
-    /// letters are large.</summary>
+    /// <summary>Finds text with less contrast than WCAG 2.1 AA (1.4.3) requires: 4.5:1, or 3:1 for large text.
+    /// </summary>
     private const string FaintTexts =
         """
         (() => {
@@ -131,7 +130,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
         Assert.Empty(tab.Complaints);
     }
 
-    /// <summary>Those in trouble come first, so a cluster changes its place just when somebody looks at it.</summary>
+    /// <summary>Clusters with problems are listed first, so a cluster may move while a user is reading it.</summary>
     [Fact]
     public async Task Who_reads_a_cluster_that_changes_its_place_stays_where_they_are()
     {

@@ -5,13 +5,13 @@ using Kv.Operator.Pages;
 
 namespace Kv.Operator.Tests.Pages;
 
-/// <summary>Worlds that the page is shown of, one for each thing that it has to tell.</summary>
+/// <summary>Sample data for the status page, one set for each situation that it must show.</summary>
 internal static class PageScenes
 {
-    // Above what is made with it.
+    // Must be declared before the static members that use it.
     private static readonly DateTime Now = DateTime.UtcNow;
 
-    /// <summary>All of them, by name, and a text that must be read in each.</summary>
+    /// <summary>All samples by name, each with a text that its page must contain.</summary>
     public static IReadOnlyDictionary<string, (PageScene Scene, string Says)> All { get; } =
         new Dictionary<string, (PageScene, string)>
         {
@@ -212,7 +212,7 @@ internal static class PageScenes
         return cluster;
     }
 
-    /// <summary>Texts that are markup where they are not escaped, in all fields that somebody else may write.</summary>
+    /// <summary>Puts HTML injection strings into every field that others can write.</summary>
     private static V1KvCluster Hostile(V1KvCluster cluster)
     {
         const string Attack =

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Tests.Pages;
 
-/// <summary>The page as the operator serves it, of a scene that may change.</summary>
+/// <summary>Serves the status page as the operator does, from data that the test can change.</summary>
 internal sealed class PageSite : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stop = new();
@@ -47,14 +47,14 @@ internal sealed class PageSite : IAsyncDisposable
         return site;
     }
 
-    /// <summary>Something happens.</summary>
+    /// <summary>Replaces the data and signals the change.</summary>
     public void Show(PageScene scene)
     {
         Volatile.Write(ref _scene, scene);
         Feed.OnChange();
     }
 
-    /// <summary>The operator is told to end.</summary>
+    /// <summary>Simulates operator shutdown.</summary>
     public Task StopAsync() => _stop.CancelAsync();
 
     public async ValueTask DisposeAsync()

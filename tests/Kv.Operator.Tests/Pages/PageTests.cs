@@ -5,14 +5,14 @@ using Kv.Operator.Pages;
 
 namespace Kv.Operator.Tests.Pages;
 
-/// <summary>What is written of a scene.</summary>
+/// <summary>Tests the rendered HTML.</summary>
 public sealed partial class PageTests
 {
     private static readonly string[] WithoutEnd = ["meta", "link", "br", "path", "circle"];
 
     public static TheoryData<string> Scenes => [.. PageScenes.All.Keys];
 
-    /// <summary>Each is looked at in a browser, and a picture is made of it.</summary>
+    /// <summary>The browser tests render and screenshot each sample, so this gives them every state.</summary>
     [Fact]
     public void A_busy_cluster_keeps_its_last_ten_events_and_displaces_no_others()
     {
@@ -62,8 +62,7 @@ public sealed partial class PageTests
         Assert.Equal(Count(html, "<th "), Count(html, """<th scope=" """.Trim()));
     }
 
-    /// <summary>There is no markup in the page but what the program writes: every text of the hostile cluster comes out
-    /// as text, cut where it is too long.</summary>
+    /// <summary>Every string of the hostile cluster must be escaped, and truncated if it is too long.</summary>
     [Fact]
     public void Text_of_objects_never_becomes_markup()
     {
@@ -164,7 +163,7 @@ public sealed partial class PageTests
 
     private static int Count(string html, string part) => html.Split(part).Length - 1;
 
-    /// <summary>Elements that are not closed, or closed out of turn.</summary>
+    /// <summary>Finds unclosed or wrongly nested elements.</summary>
     private static List<string> Unclosed(string html)
     {
         string body = Assets().Replace(html, "");

@@ -4,13 +4,13 @@ using System.Text;
 
 namespace Kv.Operator.Tests.Pages;
 
-/// <summary>A picture in the PNG format, read as far as to know that something is on it.</summary>
+/// <summary>Decodes enough of a PNG to check that it is not blank.</summary>
 internal static class Picture
 {
     private const int SignatureBytes = 8;
     private const int ChannelsOfColourAndAlpha = 6;
 
-    /// <summary>Width, height, and how many of its lines differ: one in a picture of one colour.</summary>
+    /// <summary>Returns the width, height and number of distinct rows, which is 1 for a blank image.</summary>
     public static (int Width, int Height, int Lines) Read(byte[] png)
     {
         Assert.Equal("PNG", Encoding.ASCII.GetString(png, 1, 3));

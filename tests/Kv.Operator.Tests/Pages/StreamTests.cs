@@ -8,7 +8,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Pages;
 
-/// <summary>How the page is served and kept fresh.</summary>
+/// <summary>Tests serving the page and its live updates.</summary>
 public sealed class StreamTests
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
@@ -37,7 +37,7 @@ public sealed class StreamTests
 
         Assert.Equal(["summary", "data/demo", "data/other"], Texts(first["order"]));
         Assert.Equal(3, Texts(first["changed"]).Length);
-        Assert.Equal(2, Texts(second["changed"]).Length); // the counts in the summary too
+        Assert.Equal(2, Texts(second["changed"]).Length); // the cluster and the summary
         Assert.Contains("Degraded", Texts(second["changed"])[1], StringComparison.Ordinal);
         Assert.Equal(["summary", "data/other"], Texts(third["order"]));
         Assert.Single(Texts(third["changed"]));
@@ -64,7 +64,7 @@ public sealed class StreamTests
         Assert.Contains("Degraded", Texts(told["changed"])[1], StringComparison.Ordinal);
         Assert.Equal(2, site.Reads);
 
-        // Nothing more happens: a line that says nothing, after a while.
+        // Without further changes, the stream sends a keep-alive comment.
         await time.WaitForTimerAsync(TimeSpan.FromSeconds(0.9), TimeSpan.FromSeconds(1.1));
         time.Advance(PageFeed.Pause);
         await time.WaitForTimerAsync(PageStreams.KeepAlive - TimeSpan.FromSeconds(1), PageStreams.KeepAlive * 2);
@@ -112,8 +112,7 @@ public sealed class StreamTests
         await Soon.IsTrueAsync(() => site.Streams.Count == 0);
     }
 
-    /// <summary>What is not read stays in buffers until they are full; then the write is given up, and the client with
-    /// it.</summary>
+    /// <summary>Once the buffers are full, the write times out and the client is disconnected.</summary>
     [Fact]
     public async Task A_client_that_does_not_read_is_dropped()
     {
@@ -164,7 +163,7 @@ public sealed class StreamTests
     private static async Task<StreamReader> OpenAsync(PageSite site) =>
         new(await site.Http.GetStreamAsync("/events").WaitAsync(Deadline), Encoding.UTF8);
 
-    /// <summary>The next message; lines that say nothing are passed over.</summary>
+    /// <summary>Reads the next event, skipping keep-alive comments.</summary>
     private static async Task<JsonNode> MessageAsync(StreamReader stream)
     {
         const string Data = "data: ";

@@ -1,4 +1,4 @@
 namespace Kv.Operator.Tests.Planning;
 
-/// <summary>The plan asked for what must never be.</summary>
+/// <summary>The plan requested an action that violates a safety rule.</summary>
 public sealed class PlanBrokenException(string what) : Exception($"The plan asked for {what}.");

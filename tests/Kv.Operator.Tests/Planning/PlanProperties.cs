@@ -3,8 +3,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Planning;
 
-/// <summary>The plan in worlds where much goes wrong, with an operator that dies at any point of any action and looks
-/// at old news. That nothing forbidden is asked for is checked by <see cref="SimulatedCluster"/> itself.</summary>
+/// <summary>Tests the plan under random failures, with an operator that reads stale state and can crash at any point.
+/// <see cref="SimulatedCluster"/> checks the safety rules.</summary>
 public sealed class PlanProperties
 {
     private const int StormSteps = 150;

@@ -5,8 +5,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Planning;
 
-/// <summary>Each rule of the plan as a table of cases: a cluster is described, and the plan asked. Members are healthy
-/// voters of a formed cluster unless something else is said; times are seconds ago.</summary>
+/// <summary>Table-driven tests of the planning rules: each case describes a cluster and the expected action. By
+/// default, members are healthy voters of a formed cluster. Times are in seconds ago.</summary>
 public sealed class PlanTranscripts
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch + TimeSpan.FromDays(1);
@@ -119,7 +119,7 @@ public sealed class PlanTranscripts
         _leader = 0;
     }
 
-    /// <summary>As it was begun by what is asked for, or by what is given as <c>begun</c>.</summary>
+    /// <summary>Builds the recovery record from the <c>begun</c> argument, or else from the current request.</summary>
     private static RecoveryRecord RecoveryAt(Command command)
     {
         RecoveryRequest begun = RecoveryRequest.Read(command.Text("begun", command.Text("recover", "")), "uid")!;
@@ -264,7 +264,7 @@ public sealed class PlanTranscripts
     private static DateTimeOffset? Ago(Command command, string name) =>
         command.Has(name) ? Now - TimeSpan.FromSeconds(command.Number(name)) : null;
 
-    /// <summary>A cluster of the id 7, or what is wrong with it.</summary>
+    /// <summary>A reachable source cluster with ID 7, or the named obstacle.</summary>
     private static SourceFound SourceOf(string word) => word == "serves"
         ? new SourceFound(7)
         : new SourceFound(0) { Obstacle = Enum.Parse<Obstacle>(word, ignoreCase: true), Trouble = "(what is wrong)" };
@@ -278,7 +278,7 @@ public sealed class PlanTranscripts
 
     private static AlarmKind KindOf(string word) => word == "nospace" ? AlarmKind.NoSpace : AlarmKind.Corrupt;
 
-    /// <summary>demo-0 has the id 100; the members that are not ours have the id in their names.</summary>
+    /// <summary>demo-N has ID 100 + N. Unmanaged members have their ID in their name.</summary>
     private static ulong IdOf(string name) => name.StartsWith('~')
         ? ulong.Parse(name.AsSpan(1), CultureInfo.InvariantCulture)
         : 100 + ulong.Parse(name.AsSpan(name.LastIndexOf('-') + 1), CultureInfo.InvariantCulture);

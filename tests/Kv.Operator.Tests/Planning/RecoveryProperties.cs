@@ -3,9 +3,9 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Planning;
 
-/// <summary>Clusters that lose a quorum for good, with an operator that dies at any point of any action and looks at
-/// old news. That nobody else of the old cluster runs, or could, when one is made of its survivor or of a snapshot is
-/// checked by <see cref="SimulatedCluster"/>.</summary>
+/// <summary>Tests recovery from a permanent loss of quorum, with an operator that reads stale state and can crash at
+/// any point. <see cref="SimulatedCluster"/> checks that no old member can run once the recovered cluster starts.
+/// </summary>
 public sealed class RecoveryProperties
 {
     private const int StepsMax = 3000;
@@ -58,7 +58,7 @@ public sealed class RecoveryProperties
         foreach (MemberEntry entry in world.Config)
             world.Silence(entry.Member, TimeSpan.FromSeconds(random.Next(20, 200)));
 
-        // Pods that run though nobody hears of them are a quorum that may serve.
+        // Pods that run but are unreachable for the operator may still form a quorum.
         world.Wanted = world.Wanted with
         {
             Recovery = RecoveryRequest.Read($"survivor={world.Config[0].Member},confirm=u", "u"),
@@ -85,7 +85,7 @@ public sealed class RecoveryProperties
         }
     }
 
-    /// <summary>So many members lose their volumes, or the data on them, that the others are no quorum.</summary>
+    /// <summary>Destroys the volumes or data of enough members to lose quorum.</summary>
     private static MemberEntry[] LoseQuorum(SimulatedCluster world, Random random)
     {
         MemberEntry[] members = [.. world.Config];

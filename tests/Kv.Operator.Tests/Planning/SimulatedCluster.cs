@@ -2,9 +2,9 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Planning;
 
-/// <summary>A cluster, its kubelets and its API in one thread, just true enough to be got wrong: processes start late,
-/// volumes vanish only when unmounted, changes of members reach voters one after the other, and data that is lost
-/// is lost. What may never be asked of it throws <see cref="PlanBrokenException"/>.</summary>
+/// <summary>A single-threaded model of a cluster, its kubelets and the API server. Processes start late, volumes
+/// disappear only when unmounted, membership changes reach voters one by one, and lost data stays lost. An unsafe
+/// action throws <see cref="PlanBrokenException"/>.</summary>
 public sealed class SimulatedCluster(Random random)
 {
     private readonly List<MemberEntry> _config = [];
@@ -35,7 +35,7 @@ public sealed class SimulatedCluster(Random random)
 
     public IReadOnlyList<MemberEntry> Config => _config;
 
-    /// <summary>One that began again with a snapshot is another.</summary>
+    /// <summary>A recovery from a snapshot changes the cluster ID.</summary>
     private ulong ClusterId => 6 + (ulong)_clustersFormed;
 
     private int VoterCount => _config.Count(entry => !entry.IsLearner);
@@ -44,8 +44,8 @@ public sealed class SimulatedCluster(Random random)
 
     private bool HasQuorum => VoterCount > 0 && HealthyVoters() >= Size;
 
-    /// <summary>Whether a voter could lose its data now and the cluster would still have its quorum, and all it
-    /// promised.</summary>
+    /// <summary>Whether this voter can lose its data without the cluster losing quorum or acknowledged writes.
+    /// </summary>
     public bool CanLoseDataOf(string member)
     {
         int others = _config.Count(entry => !entry.IsLearner && entry.Member != member && HasIntactData(entry.Member));
@@ -87,7 +87,7 @@ public sealed class SimulatedCluster(Random random)
         };
     }
 
-    /// <summary>Lets time pass and processes, kubelets and voters go on.</summary>
+    /// <summary>Advances the clock and all simulated components by one step.</summary>
     public void Tick()
     {
         Now += TimeSpan.FromSeconds(random.Next(1, 6));
@@ -114,7 +114,7 @@ public sealed class SimulatedCluster(Random random)
         Elect();
     }
 
-    /// <summary>Does what the plan asks, having checked that it may be asked.</summary>
+    /// <summary>Checks that an action is safe, then applies it.</summary>
     public void Execute(ClusterAction action)
     {
         switch (action)
@@ -267,7 +267,7 @@ public sealed class SimulatedCluster(Random random)
         });
     }
 
-    /// <summary>Whether no other member of before runs or could.</summary>
+    /// <summary>Whether all other members are stopped and their volumes fenced.</summary>
     private bool AreOthersPutAside(string member) =>
         Pods.Keys.All(other => other == member) && Volumes.Values.All(volume =>
             volume.Member == member || volume.IsRetained || volume.IsTerminating);

@@ -2,7 +2,7 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Planning;
 
-/// <summary>What a volume holds once a member has run on it.</summary>
+/// <summary>A member's data on a simulated volume.</summary>
 public sealed class SimulatedStore(ulong memberId, ulong clusterId)
 {
     public ulong MemberId => memberId;
@@ -11,16 +11,16 @@ public sealed class SimulatedStore(ulong memberId, ulong clusterId)
 
     public bool IsBroken { get; set; }
 
-    /// <summary>Entries it has yet to apply.</summary>
+    /// <summary>The number of entries not yet applied.</summary>
     public ulong Lag { get; set; }
 
-    /// <summary>The latest change of members that it knows of.</summary>
+    /// <summary>The latest membership change that the member has applied.</summary>
     public int ConfigVersion { get; set; }
 
     public long Bytes { get; set; } = 1000;
 }
 
-/// <summary>A PersistentVolumeClaim with what is on it.</summary>
+/// <summary>A simulated PersistentVolumeClaim and its data.</summary>
 public sealed class SimulatedVolume(string member, string uid)
 {
     public string Member => member;
@@ -63,14 +63,14 @@ public sealed class SimulatedPod(string member, string uid, string template, Dat
 
     public required string InitialCluster { get; init; }
 
-    /// <summary>The recovery that it was made in.</summary>
+    /// <summary>The number of the recovery that created this pod.</summary>
     public int Recovery { get; init; }
 
     public bool IsTerminating { get; set; }
 
     public bool IsOpen { get; set; }
 
-    /// <summary>Steps until the process is up, or the pod is gone.</summary>
+    /// <summary>The number of steps until the pod has started or terminated.</summary>
     public int Delay { get; set; }
 
     public DateTimeOffset? UpSince { get; set; }

@@ -2,8 +2,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Planning;
 
-/// <summary>The reconciler's loop, less its API: looks (now and then at old news), plans, looks again before it acts,
-/// writes its intent and acts; and may die between any two of these, or be told that what it did has failed.</summary>
+/// <summary>A model of the reconcile loop: observe (sometimes stale state), plan, observe again, save the intent, act.
+/// It may crash between any two steps, or get an error for an action that succeeded.</summary>
 public sealed class SimulatedOperator(SimulatedCluster world, Random random)
 {
     private const int HistoryMax = 60;
@@ -24,7 +24,7 @@ public sealed class SimulatedOperator(SimulatedCluster world, Random random)
         ClusterAction action = ClusterPlan.Next(world.Wanted, found);
         if (!action.IsPassive && isStale)
         {
-            // What is done is only done on what the API says now.
+            // Act only on fresh state.
             found = Look(isStale: false);
             action = ClusterPlan.Next(world.Wanted, found);
         }

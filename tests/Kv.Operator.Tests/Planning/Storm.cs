@@ -2,8 +2,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Planning;
 
-/// <summary>All that can happen to a cluster, short of what nobody can survive: data is only destroyed where the
-/// others still have a quorum of it.</summary>
+/// <summary>Injects random survivable failures. Data is destroyed only if a quorum of other members still has it.
+/// </summary>
 public sealed class Storm(SimulatedCluster world, Random random)
 {
     private int _templates;
@@ -43,7 +43,7 @@ public sealed class Storm(SimulatedCluster world, Random random)
         }
     }
 
-    /// <summary>Ends what would keep the cluster from ever being well.</summary>
+    /// <summary>Clears the conditions that would keep the cluster from converging.</summary>
     public void End()
     {
         world.EndSilence();
@@ -80,7 +80,7 @@ public sealed class Storm(SimulatedCluster world, Random random)
                 world.Stop(pod);
                 break;
             case 3 when volume?.Store is not null && world.IsUp(victim.Member):
-                // Counted as lost from now on, though it runs.
+                // The data counts as lost from now on, although the member still runs.
                 volume.Store.IsBroken = true;
                 world.Alarms.Add(new AlarmFound(victim.Id, AlarmKind.Corrupt));
                 break;

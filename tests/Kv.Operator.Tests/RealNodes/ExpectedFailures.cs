@@ -5,10 +5,10 @@ namespace Kv.Operator.Tests.RealNodes;
 /// </summary>
 internal static class ExpectedFailures
 {
-    // From the name of a test method to the cause of its failure.
+    // Maps a test method's name to the cause of its failure.
     private static readonly Dictionary<string, string> Causes = [];
 
-    /// <param name="defect">What the current test saw, if it saw the defect.</param>
+    /// <param name="defect">Describes the defect that the current test observed, if any.</param>
     public static void Check(bool hasDefect, string defect)
     {
         string test = TestContext.Current.TestMethod!.MethodName;

@@ -4,8 +4,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>What keeps the two sides of an adoption from trusting each other is told before anything is done, and what
-/// is mended is found so.</summary>
+/// <summary>TLS problems between the two sides of an adoption must be reported before any change, and fixes must be
+/// detected.</summary>
 public sealed class AdoptionTests
 {
     private const string SecretName = "old-etcd-clients";
@@ -54,7 +54,7 @@ public sealed class AdoptionTests
         await harness.SettleAsync();
     }
 
-    /// <summary>A member that joined would hear nobody, and be given up half an hour later.</summary>
+    /// <summary>A new member could reach no peer, and would be removed 30 minutes later.</summary>
     [Theory]
     [InlineData("https", false, "uses TLS. Recreate this KvCluster with spec.tls.peer")]
     [InlineData("http", true, "does not use TLS. Recreate this KvCluster without")]

@@ -1,28 +1,28 @@
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>What befalls one call of the operator.</summary>
+/// <summary>A fault injected into one of the operator's calls.</summary>
 public enum Blow
 {
     None,
 
-    /// <summary>The operator dies with the call on its lips: nothing happens.</summary>
+    /// <summary>The operator crashes before the call takes effect.</summary>
     DiesBefore,
 
-    /// <summary>The call is done, and the operator never hears of it.</summary>
+    /// <summary>The call takes effect, and the operator crashes before it sees the response.</summary>
     DiesAfter,
 
-    /// <summary>Somebody else was quicker (409).</summary>
+    /// <summary>A write conflict (409).</summary>
     Conflict,
 
-    /// <summary>The server is broken (500); nothing happens.</summary>
+    /// <summary>A server error (500); the call has no effect.</summary>
     ServerFault,
 
-    /// <summary>The server is busy (429) for longer than the client repeats; nothing happens.</summary>
+    /// <summary>Throttling (429) that outlasts the client's retries; the call has no effect.</summary>
     Busy,
 
-    /// <summary>There is no answer, and nothing has happened.</summary>
+    /// <summary>The request is lost and has no effect.</summary>
     LostBefore,
 
-    /// <summary>There is no answer, though it has happened.</summary>
+    /// <summary>The call takes effect, but its response is lost.</summary>
     LostAfter,
 }

@@ -1,6 +1,6 @@
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>Ways in which calls are struck.</summary>
+/// <summary>Strategies for injecting faults into calls.</summary>
 internal static class Blows
 {
     private static readonly Blow[] ForWrites =
@@ -8,13 +8,13 @@ internal static class Blows
 
     private static readonly Blow[] ForReads = [Blow.ServerFault, Blow.Busy, Blow.LostBefore];
 
-    /// <summary>Of so many writes one is the operator's last.</summary>
+    /// <summary>Crashes the operator at one in this many writes.</summary>
     public static Func<Call, Blow> Deaths(Random random, int inWrites) => call =>
         !call.IsWrite || random.Next(inWrites) != 0 ? Blow.None
         : random.Next(2) == 0 ? Blow.DiesBefore
         : Blow.DiesAfter;
 
-    /// <summary>All that can happen to calls, to so many of a hundred.</summary>
+    /// <summary>Injects a random fault into this percentage of calls.</summary>
     public static Func<Call, Blow> Storm(Random random, int percent) => call =>
     {
         if (random.Next(100) >= percent)
@@ -25,7 +25,7 @@ internal static class Blows
         return kinds[random.Next(kinds.Length)];
     };
 
-    /// <summary>The first call that is so is struck, and no other.</summary>
+    /// <summary>Injects a fault into the first matching call only.</summary>
     public static Func<Call, Blow> Once(Func<Call, bool> isIt, Blow blow)
     {
         bool isOver = false;
@@ -38,7 +38,7 @@ internal static class Blows
         };
     }
 
-    /// <summary>The write of this number, counted from 1, is struck, and no other.</summary>
+    /// <summary>Injects a fault into the nth write only, counting from 1.</summary>
     public static Func<Call, Blow> AtWrite(int number, Blow blow)
     {
         int count = 0;

@@ -1,14 +1,14 @@
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>One call of the operator to the API server or to a member.</summary>
-/// <param name="What">The verb and what it is done to, such as <c>create V1Pod</c> or <c>promote</c>.</param>
-/// <param name="Before">The object as it stands; null if there is none, or if it is no object's call.</param>
-/// <param name="After">The object as it is to be; null for one that is deleted.</param>
+/// <summary>One call from the operator to the API server or a member.</summary>
+/// <param name="What">The verb and its target, such as <c>create V1Pod</c> or <c>promote</c>.</param>
+/// <param name="Before">The current object, if any.</param>
+/// <param name="After">The new object; null for a deletion.</param>
 public sealed record Call(string What, object? Before = null, object? After = null)
 {
     /// <summary>Whether it changes anything if it succeeds.</summary>
     public bool IsWrite { get; init; } = true;
 
-    /// <summary>Whether a member is asked, and not the API server.</summary>
+    /// <summary>Whether the call goes to a member rather than the API server.</summary>
     public bool IsToMember { get; init; }
 }

@@ -5,12 +5,11 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>The operator's process ends, or its calls fail, at any point of any change; the next operator, which knows
-/// nothing, goes on from there, and does nothing twice.</summary>
+/// <summary>Crashes the operator or fails its calls at every point of every operation. A new operator must finish the
+/// operation without repeating any effect.</summary>
 public sealed class CrashTests
 {
-    /// <summary>The points at which operators of this kind are known to break, by the scenario that passes them.
-    /// </summary>
+    /// <summary>Points at which similar operators are known to fail, each with a scenario that reaches it.</summary>
     private static readonly (string Name, string Scenario, Func<Call, bool> IsIt)[] Points =
     [
         ("intent write", "5 to 3", call => StatusOf(call) is { } status &&
@@ -88,7 +87,7 @@ public sealed class CrashTests
         await RunAsync(Scenario.Named(scenario), isIt, blow, isCacheBehind: false, passes: 1);
     }
 
-    /// <summary>A pass more than was needed, and a cache that is one event behind.</summary>
+    /// <summary>Adds a redundant reconcile and a cache that is one event behind.</summary>
     [Theory]
     [MemberData(nameof(PointNames))]
     public async Task A_pass_too_many_and_old_news_do_nothing_twice(string point)
@@ -98,7 +97,6 @@ public sealed class CrashTests
         await RunAsync(Scenario.Named(scenario), isIt, Blow.DiesAfter, isCacheBehind: true, passes: 2);
     }
 
-    /// <summary>Between any two effects.</summary>
     [Theory]
     [MemberData(nameof(Scenarios))]
     public async Task An_operator_that_dies_after_any_of_its_writes_is_followed_by_one_that_goes_on(string name)

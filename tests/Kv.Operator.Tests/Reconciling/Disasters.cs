@@ -6,10 +6,10 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>What takes a cluster of three its quorum for good, and what a person can do about it.</summary>
+/// <summary>Permanent failures of a three-member cluster, and the user actions that recover from them.</summary>
 internal static class Disasters
 {
-    /// <summary>One volume is gone, another cannot be read; the members on them do not come back.</summary>
+    /// <summary>Permanently loses two members: one volume is deleted and another is unreadable.</summary>
     public static void LoseQuorum(Harness harness)
     {
         harness.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-1");
@@ -19,7 +19,7 @@ internal static class Disasters
         harness.Kubelet.Tick();
     }
 
-    /// <summary>All stores have grown to so much.</summary>
+    /// <summary>Sets every member's database size.</summary>
     public static void Swell(Harness harness, long bytes)
     {
         foreach (MemberLine line in harness.Members.Members)
@@ -32,14 +32,14 @@ internal static class Disasters
     public static BootstrapSpec Begin(string snapshot) =>
         new() { FromSnapshot = new SnapshotSource { Name = snapshot } };
 
-    /// <summary>A schedule that says where snapshots are kept.</summary>
+    /// <summary>A schedule that provides a snapshot destination.</summary>
     public static SnapshotScheduleSpec Nightly() => new()
     {
         Schedule = "0 3 * * *",
         Destination = { PersistentVolumeClaim = new ClaimDestination { ClaimName = "backups" } },
     };
 
-    /// <summary>A snapshot that is done, in a volume.</summary>
+    /// <summary>Adds a completed snapshot on a volume.</summary>
     public static void AddSnapshot(Harness harness)
     {
         harness.Api.Add(new V1PersistentVolumeClaim

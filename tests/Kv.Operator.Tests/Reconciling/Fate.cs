@@ -5,21 +5,20 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>What befalls the operator's calls: they may be refused, or lost on the way there or back, and the operator
-/// may die before a call or after it. All effects go through here, so here the laws of the world are kept.</summary>
+/// <summary>Injects faults into the operator's calls: errors, lost requests or responses, and crashes. Every call
+/// passes through here, so safety invariants are checked here too.</summary>
 public sealed class Fate
 {
-    /// <summary>What befalls a call; none if null.</summary>
+    /// <summary>Chooses the fault for a call; null injects none.</summary>
     public Func<Call, Blow>? Strike { get; set; }
 
-    /// <summary>What the operator has no right to (403).</summary>
+    /// <summary>Selects the calls that fail with 403.</summary>
     public Func<Call, bool>? Forbid { get; set; }
 
-    /// <summary>Is told of every call that is about to have its effect, and throws for one that no operator may make.
-    /// </summary>
+    /// <summary>Called before each write takes effect. Throws if the write violates a safety invariant.</summary>
     public Action<Call>? Law { get; set; }
 
-    /// <summary>Counts the calls that changed something, by what they did.</summary>
+    /// <summary>The number of applied writes, by kind.</summary>
     public Dictionary<string, int> Writes { get; } = [];
 
     public int WriteCount => Writes.Values.Sum();
@@ -28,14 +27,12 @@ public sealed class Fate
 
     public int CountOf(string what) => Writes.GetValueOrDefault(what);
 
-    /// <summary>Runs a call that only looks.</summary>
     public T Read<T>(Call call, Func<T> look) => Run(call with { IsWrite = false }, () =>
     {
         Reads++;
         return look();
     });
 
-    /// <summary>Runs a call that has an effect.</summary>
     public T Write<T>(Call call, Func<T> effect) => Run(call, () =>
     {
         Law?.Invoke(call);

@@ -10,8 +10,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>A reconciler with the world it works on, in one thread; when the operator dies, another takes its place
-/// and knows nothing.</summary>
+/// <summary>Runs a reconciler against a simulated environment in one thread. A crashed operator is replaced by a new
+/// one with no in-memory state.</summary>
 public sealed class Harness : IDisposable
 {
     private const string Uid = "u-1";
@@ -23,9 +23,9 @@ public sealed class Harness : IDisposable
     private ClusterReconciler _reconciler;
     private ClusterReconciler _rival;
 
-    /// <param name="replicas">Members of the cluster that is asked for.</param>
-    /// <param name="tls">Its encryption.</param>
-    /// <param name="isCacheBehind">Whether the operator looks at a cache first that may lag.</param>
+    /// <param name="replicas">The desired number of members.</param>
+    /// <param name="tls">The TLS spec.</param>
+    /// <param name="isCacheBehind">Whether the operator first reads from a cache that may lag.</param>
     public Harness(int replicas = 3, TlsSpec? tls = null, bool isCacheBehind = false)
         : this(from: null, new ManualTime(Start), isCacheBehind)
     {
@@ -70,7 +70,7 @@ public sealed class Harness : IDisposable
 
     public List<string> Events { get; } = [];
 
-    /// <summary>What was refused or lost, in order.</summary>
+    /// <summary>The errors of failed reconciles, in order.</summary>
     public List<string> Failures { get; } = [];
 
     /// <summary>Type, status and reason of all conditions that were ever written.</summary>
@@ -86,7 +86,7 @@ public sealed class Harness : IDisposable
 
     public V1KvCluster? Cluster => Api.All<V1KvCluster>().SingleOrDefault();
 
-    /// <summary>The same world once more, with an operator that knows nothing of it.</summary>
+    /// <summary>Copies the environment and gives the copy a new operator.</summary>
     public Harness Fork(bool isCacheBehind = false) => new(this, new ManualTime(Clock.GetUtcNow()), isCacheBehind);
 
     public void Change(Action<V1KvCluster> change) => Api.Change("demo", change);
@@ -126,7 +126,7 @@ public sealed class Harness : IDisposable
         }
     }
 
-    /// <summary>One pass of the operator and one turn of the world.</summary>
+    /// <summary>Runs one reconcile and one simulation tick.</summary>
     public async Task<TimeSpan?> StepAsync()
     {
         TimeSpan? again = await PassAsync();
@@ -134,7 +134,7 @@ public sealed class Harness : IDisposable
         return again;
     }
 
-    /// <summary>One pass of the operator.</summary>
+    /// <summary>Runs one reconcile.</summary>
     public async Task<TimeSpan?> PassAsync()
     {
         int deaths = Deaths;
@@ -145,7 +145,7 @@ public sealed class Harness : IDisposable
         return again;
     }
 
-    /// <summary>One pass of an operator that does not know that it leads no more.</summary>
+    /// <summary>Runs one reconcile of a former leader that has not noticed losing its lease.</summary>
     public async Task RivalPassAsync()
     {
         int deaths = Deaths;
@@ -168,13 +168,13 @@ public sealed class Harness : IDisposable
         catch (Exception refused) when (
             refused is KubernetesException or MemberCallException or HttpRequestException or TimeoutException)
         {
-            Failures.Add(refused.Message); // the work queue comes back to it
+            Failures.Add(refused.Message); // the work queue would retry
         }
 
         return TimeSpan.Zero;
     }
 
-    /// <summary>One turn of the world.</summary>
+    /// <summary>Advances the simulation by one tick.</summary>
     public void Tick()
     {
         Kubelet.Tick();
@@ -185,7 +185,7 @@ public sealed class Harness : IDisposable
         Clock.Advance(TimeSpan.FromSeconds(2));
     }
 
-    /// <summary>Steps until the cluster is as wanted.</summary>
+    /// <summary>Steps until the cluster reaches its desired state.</summary>
     public async Task SettleAsync(int stepsMax = 2000)
     {
         int quiet = 0;
@@ -198,7 +198,6 @@ public sealed class Harness : IDisposable
         Assert.True(quiet >= 3, Tell());
     }
 
-    /// <summary>Steps until something is so.</summary>
     public async Task StepUntilAsync(Func<bool> isSo, int stepsMax = 2000)
     {
         for (int step = 0; step < stepsMax && !isSo(); step++)
@@ -211,7 +210,7 @@ public sealed class Harness : IDisposable
         $"Last events:\n{string.Join('\n', Events.TakeLast(30))}\n" +
         $"Last failures:\n{string.Join('\n', Failures.TakeLast(10))}";
 
-    /// <summary>Whether the world itself is what the specification asks for, and the status says so.</summary>
+    /// <summary>Whether both the simulated state and the status match the spec.</summary>
     public bool IsAsWanted()
     {
         if (Cluster is not { Status.Phase: "Running" } cluster)

@@ -6,8 +6,8 @@ using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>A cache as informers keep it: it follows the journal of the API, some events behind it, stands still while
-/// its watch is cut, and jumps to the present when it lists anew, as after 410.</summary>
+/// <summary>A simulated informer cache. It trails the API's change journal, stops while its watch is disconnected, and
+/// catches up on a relist, as after a 410.</summary>
 public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
 {
     private readonly SortedDictionary<string, object> _objects = new(StringComparer.Ordinal);
@@ -16,19 +16,18 @@ public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
     private int _arrived;
     private int _underWay;
 
-    /// <summary>How many events it is behind, at most: news of a turn before the last has always arrived.</summary>
+    /// <summary>The maximum lag in events. Changes from before the previous tick have always arrived.</summary>
     public int Lag { get; set; }
 
-    /// <summary>Whether it hears nothing.</summary>
+    /// <summary>Whether the watch is disconnected.</summary>
     public bool IsCut { get; set; }
 
-    /// <summary>How often what was read was not the present.</summary>
+    /// <summary>The number of reads that returned stale state.</summary>
     public int StaleReads { get; private set; }
 
-    /// <summary>A turn of the world has passed.</summary>
+    /// <summary>Called once per simulation tick.</summary>
     public void Tick() => (_arrived, _underWay) = (_underWay, api.Journal.Count);
 
-    /// <summary>Lists anew.</summary>
     public void Relist() => Follow(api.Journal.Count);
 
     public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken stop) =>

@@ -8,9 +8,9 @@ using Kv.Operator.Tests.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>As much of an API server as the reconciler talks to: resource versions and their conflicts, preconditions,
-/// status as a subresource, finalizers, apply as a merge, dry runs. Pods and claims that are deleted stay until the
-/// kubelet lets them go.</summary>
+/// <summary>An in-memory API server with the features that the reconciler uses: resource versions, preconditions, the
+/// status subresource, finalizers, apply (as a merge) and dry runs. Deleted pods and claims remain until the simulated
+/// kubelet removes them.</summary>
 public sealed class MemoryApi(Fate fate, TimeProvider clock) : IKubernetesClient
 {
     private SortedDictionary<string, object> _objects = new(StringComparer.Ordinal);
@@ -18,19 +18,19 @@ public sealed class MemoryApi(Fate fate, TimeProvider clock) : IKubernetesClient
     private long _version;
     private int _uid;
 
-    /// <summary>All changes in their order; an object that is null has been removed.</summary>
+    /// <summary>All changes in order. A null object marks a deletion.</summary>
     public IReadOnlyList<(string Key, object? Object)> Journal => _journal;
 
-    /// <summary>What is not allowed to be created, and why.</summary>
+    /// <summary>Returns a reason to reject the creation of an object, or null to allow it.</summary>
     public Func<object, string?> Forbids { get; set; } = _ => null;
 
-    /// <summary>Whether the namespace is being deleted: nothing can be made in it.</summary>
+    /// <summary>Whether the namespace is terminating, so that no objects can be created.</summary>
     public bool IsEnding { get; set; }
 
-    /// <summary>A kind whose definition is not installed.</summary>
+    /// <summary>A kind whose CRD is not installed.</summary>
     public Type? Unknown { get; set; }
 
-    /// <summary>The same objects, for another operator to work on.</summary>
+    /// <summary>Copies the stored objects for another operator.</summary>
     public MemoryApi Copy(Fate itsFate, TimeProvider itsClock) => new(itsFate, itsClock)
     {
         _objects = new SortedDictionary<string, object>(_objects, StringComparer.Ordinal),
@@ -43,11 +43,11 @@ public sealed class MemoryApi(Fate fate, TimeProvider clock) : IKubernetesClient
 
     public string GetCurrentNamespace() => "default";
 
-    /// <summary>Everything of a kind, as it is; to be looked at only.</summary>
+    /// <summary>All stored objects of a kind. Do not modify them.</summary>
     public IReadOnlyList<TEntity> All<TEntity>()
         where TEntity : class, IKubernetesObject<V1ObjectMeta> => [.. _objects.Values.OfType<TEntity>()];
 
-    /// <summary>Changes an object as somebody else than the operator.</summary>
+    /// <summary>Changes an object as an external client.</summary>
     public void Change<TEntity>(string name, Action<TEntity> change)
         where TEntity : class, IKubernetesObject<V1ObjectMeta>
     {
@@ -75,7 +75,7 @@ public sealed class MemoryApi(Fate fate, TimeProvider clock) : IKubernetesClient
             _journal.Add((key, null));
     }
 
-    /// <summary>Deletes as somebody else.</summary>
+    /// <summary>Marks an object as deleted by an external client.</summary>
     public void MarkDeleted<TEntity>(string name)
         where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
         Change<TEntity>(name, entity => entity.Metadata.DeletionTimestamp ??= clock.GetUtcNow().UtcDateTime);

@@ -4,7 +4,7 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>What a person corrects in the specification counts at once where it is what a start waits for.</summary>
+/// <summary>If a member cannot start because of its spec, correcting the spec must take effect immediately.</summary>
 public sealed class MendingTests
 {
     private const long Room = 3L << 30;
@@ -88,7 +88,7 @@ public sealed class MendingTests
             "The storage class does not allow volume expansion.", StringComparison.Ordinal));
     }
 
-    /// <summary>In either step of the recovery in which it is started.</summary>
+    /// <summary>Covers both recovery steps that start the survivor.</summary>
     [Theory]
     [InlineData(RecoveryStep.Forcing)]
     [InlineData(RecoveryStep.Restarting)]
@@ -110,7 +110,8 @@ public sealed class MendingTests
         await harness.SettleAsync();
     }
 
-    /// <summary>An attempt that failed has made no room, and says nothing of what is in the store.</summary>
+    /// <summary>A failed compaction frees no space, and does not show that the database is full of live data.
+    /// </summary>
     [Fact]
     public async Task A_compaction_that_failed_is_tried_again_soon_and_told_as_what_it_is()
     {

@@ -6,14 +6,14 @@ using Kv.Operator.Trust;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>Worlds in which something is wrong, each long enough for the operator to have said so.</summary>
+/// <summary>Failure scenarios, each run long enough for the operator to report the problem.</summary>
 internal static class Misfortunes
 {
-    /// <summary>Some 80 seconds: longer than a hiccup of the quorum, shorter than the patience with a silent member.
+    /// <summary>About 80 seconds: long enough to report a loss of quorum, too short to restart an unresponsive member.
     /// </summary>
     private const int Awhile = 40;
 
-    /// <summary>Beyond every patience but that with a learner.</summary>
+    /// <summary>Longer than every timeout except the learner deadline.</summary>
     private const int Long = 400;
 
     public static IReadOnlyList<(string Name, Func<Task<Harness>> Run)> All { get; } =

@@ -1,4 +1,4 @@
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>The operator's process ended at this call, before or after it had its effect.</summary>
+/// <summary>Simulates an operator crash just before or after a call takes effect.</summary>
 public sealed class OperatorDiedException(string where) : Exception($"died at {where}");

@@ -3,7 +3,7 @@ using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>Which member leaves is decided by where the others are.</summary>
+/// <summary>A scale-down chooses the member to remove by zone and node.</summary>
 public sealed class PlacementTests
 {
     private const string Zone = "topology.kubernetes.io/zone";
@@ -17,7 +17,7 @@ public sealed class PlacementTests
         await harness.SettleAsync();
         Assert.Equal(["a", "a", "b", "b", "c"], Zones(harness));
 
-        // The highest serial is alone in its zone once the others have been put elsewhere.
+        // The highest-numbered member is alone in its zone, because the others were placed elsewhere.
         string alone = harness.Cluster!.Status.Members!.Single(line => line.Zone == "c").Name;
         harness.Change(cluster => cluster.Spec.Replicas = 3);
         await harness.SettleAsync();
@@ -60,7 +60,7 @@ public sealed class PlacementTests
         Assert.All(harness.Cluster!.Status.Members!, line => Assert.Null(line.Zone));
     }
 
-    /// <summary>Nodes do not move: asked once, they are not asked again for an hour.</summary>
+    /// <summary>A node's zone is cached for an hour.</summary>
     [Fact]
     public async Task Nodes_are_not_asked_at_each_look()
     {

@@ -102,8 +102,8 @@ public sealed class ReconcilerTests
         Assert.Equal(3, harness.Members.Members.Count(line => !line.IsLearner));
     }
 
-    /// <summary>Of a disk that is put in anew under a pod that stays, as when a machine starts again. The pod of the
-    /// seed says to form a cluster, those of the others to join one: neither may do so again.</summary>
+    /// <summary>A disk is replaced under an existing pod, as after a reboot. The pod still has its flags to bootstrap
+    /// or join, but must do neither again.</summary>
     [Theory]
     [InlineData("demo-0")]
     [InlineData("demo-2")]
@@ -122,7 +122,8 @@ public sealed class ReconcilerTests
         Assert.DoesNotContain(member, harness.Api.All<V1Pod>().Select(pod => pod.Name()));
     }
 
-    /// <summary>As when the request was thought lost, its member given up, and it arrives after all.</summary>
+    /// <summary>Simulates a MemberAdd that seemed lost but takes effect after the operator has abandoned the member.
+    /// </summary>
     [Theory]
     [InlineData(3)]
     [InlineData(4)]
@@ -140,7 +141,8 @@ public sealed class ReconcilerTests
         Assert.Equal(8, harness.Cluster!.Status.NextMember);
     }
 
-    /// <summary>Once one was taken out and the other's pod has ended, one of two would be left.</summary>
+    /// <summary>If one member were removed and the other's pod then ended, only one of two voters would remain.
+    /// </summary>
     [Fact]
     public async Task A_member_with_data_stays_while_the_volume_of_another_goes()
     {
@@ -286,7 +288,7 @@ public sealed class ReconcilerTests
         Assert.Equal(2, harness.Cluster.Status.ReadyReplicas);
     }
 
-    /// <summary>Wherever it dies, before a write or after one, the next operator finds its way.</summary>
+    /// <summary>The next operator must recover from a crash before or after any write.</summary>
     [Theory]
     [Seeds(25)]
     public async Task An_operator_that_dies_again_and_again_gets_there(int seed)

@@ -5,7 +5,7 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>What the API refuses, or somebody else says, costs a cluster none of its members.</summary>
+/// <summary>Neither API rejections nor responses from other clusters may cost a cluster a member.</summary>
 public sealed class RefusalTests
 {
     [Fact]
@@ -106,7 +106,7 @@ public sealed class RefusalTests
         await harness.SettleAsync();
     }
 
-    /// <summary>The address of a pod whose node is gone may be given to a pod of another cluster.</summary>
+    /// <summary>The IP address of a pod on a lost node may be reassigned to another cluster's pod.</summary>
     [Fact]
     public async Task What_a_member_of_another_cluster_says_is_not_listened_to()
     {

@@ -6,38 +6,38 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>One thing that a user, or misfortune, does to a cluster, and what the operator must have done in the end:
-/// no more and no less, whatever befell it meanwhile.</summary>
-/// <param name="Name">What tests call it.</param>
-/// <param name="From">Members of the cluster before; 0 if there is none yet.</param>
-/// <param name="Change">What happens.</param>
+/// <summary>A user action or failure, and exactly what the operator must do in response, regardless of injected faults.
+/// </summary>
+/// <param name="Name">The name used by tests.</param>
+/// <param name="From">The initial number of members; 0 for a new cluster.</param>
+/// <param name="Change">Applies the action or failure.</param>
 public sealed record Scenario(string Name, int From, Action<Harness> Change)
 {
-    /// <summary>Worlds in which they have not begun; to be forked, and not to be changed.</summary>
+    /// <summary>The cached initial state of each scenario. Fork it instead of modifying it.</summary>
     private static readonly ConcurrentDictionary<string, Lazy<Task<Harness>>> Prepared = new();
 
-    /// <summary>Whether its connections are encrypted.</summary>
+    /// <summary>Whether the cluster uses TLS.</summary>
     public bool IsSecured { get; init; }
 
-    /// <summary>Members of an etcd cluster that is there before.</summary>
+    /// <summary>The size of an existing etcd cluster to adopt.</summary>
     public int Etcds { get; init; }
 
-    /// <summary>Whether all of ours have joined those, who are still in.</summary>
+    /// <summary>Whether the operator's members have already joined the etcd members.</summary>
     public bool HasJoined { get; init; }
 
-    /// <summary>What must be so besides, in the end.</summary>
+    /// <summary>An extra condition that must hold at the end.</summary>
     public Func<Harness, bool> IsDone { get; init; } = _ => true;
 
-    /// <summary>Members that are added.</summary>
+    /// <summary>The expected number of added members.</summary>
     public int Adds { get; init; }
 
-    /// <summary>Members that are removed.</summary>
+    /// <summary>The expected number of removed members.</summary>
     public int Removes { get; init; }
 
-    /// <summary>Volumes that are made.</summary>
+    /// <summary>The expected number of created volumes.</summary>
     public int Volumes { get; init; }
 
-    /// <summary>Whether nothing is left of the cluster.</summary>
+    /// <summary>Whether the cluster ends up deleted.</summary>
     public bool IsEnd { get; init; }
 
     public static IReadOnlyList<Scenario> All { get; } =
@@ -126,18 +126,18 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
 
     public override string ToString() => Name;
 
-    /// <summary>A world in which it has not begun.</summary>
+    /// <summary>Returns a harness in the scenario's initial state.</summary>
     public async Task<Harness> PrepareAsync(bool isCacheBehind = false)
     {
         Lazy<Task<Harness>> before = Prepared.GetOrAdd(Name, _ => new Lazy<Task<Harness>>(MakeAsync));
         return (await before.Value).Fork(isCacheBehind);
     }
 
-    /// <summary>Whether all is done.</summary>
+    /// <summary>Whether the scenario has reached its final state.</summary>
     public bool IsOver(Harness harness) => IsEnd ? harness.Cluster is null : harness.IsAsWanted() && IsDone(harness);
 
-    /// <summary>Lets it happen, and the operator go on until all is done.</summary>
-    /// <param name="passes">Passes of the operator for each turn of the world.</param>
+    /// <summary>Applies the change and reconciles until the final state.</summary>
+    /// <param name="passes">Reconciles per simulation tick.</param>
     public async Task RunAsync(Harness harness, int passes = 1)
     {
         (int adds, int removes, int volumes) = Count(harness);
@@ -159,7 +159,7 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
             harness.Tell());
     }
 
-    /// <summary>Lets the cluster begin as an etcd cluster that serves.</summary>
+    /// <summary>Starts a simulated etcd cluster and sets the spec to adopt it.</summary>
     internal static void Adopt(Harness harness, int etcds, bool isFinal)
     {
         harness.Members.BeginWithEtcd(etcds);
@@ -198,8 +198,8 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
             Volumes = Math.Max(0, to - from),
         };
 
-    /// <summary>What others have in the same namespace, in part under our labels: left over from a cluster of the same
-    /// name.</summary>
+    /// <summary>Adds other owners' objects to the namespace. Some have the operator's labels, as if left by an earlier
+    /// cluster with the same name.</summary>
     private static void AddForeign(MemoryApi api)
     {
         api.Add(new V1Pod

@@ -4,13 +4,13 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>The scheduler, the kubelets and the provisioner behind <see cref="MemoryApi"/>: pods run where their
-/// volume is, claims get what they ask for.</summary>
+/// <summary>Simulates the scheduler, kubelets and provisioner for <see cref="MemoryApi"/>. Pods run on their volume's
+/// node, and claims get the requested size.</summary>
 public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, TimeProvider clock)
 {
     private const string Zone = "topology.kubernetes.io/zone";
 
-    private readonly Dictionary<string, string> _mountedBy = []; // claims that wait to be mounted by another pod
+    private readonly Dictionary<string, string> _mountedBy = []; // claims waiting for a remount
 
     /// <summary>Images that cannot be fetched.</summary>
     public HashSet<string> BadImages { get; } = [];
@@ -18,11 +18,10 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     /// <summary>Members whose pods do not run, and why.</summary>
     public Dictionary<string, PodTrouble> Troubles { get; } = [];
 
-    /// <summary>Bytes of a volume without which the process on it ends, or the one that prepares it, by the member.
-    /// </summary>
+    /// <summary>The minimum volume size per member. Below it, the member or its init container fails.</summary>
     public Dictionary<string, long> RoomNeeded { get; } = [];
 
-    /// <summary>Whether a file system grows only when it is mounted anew.</summary>
+    /// <summary>Whether a file system grows only on a remount.</summary>
     public bool GrowsOnMountOnly { get; set; }
 
     /// <summary>Names of pods and claims that are left exactly as they are.</summary>
@@ -46,7 +45,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         });
     }
 
-    /// <summary>Lets kubelets and provisioner do what is to be done.</summary>
+    /// <summary>Advances all pods and claims by one step.</summary>
     public void Tick()
     {
         foreach (V1Pod pod in api.All<V1Pod>().Where(pod => !Frozen.Contains(pod.Name())))

@@ -7,17 +7,17 @@ using Kv.Operator.Tests.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>The nodes of one cluster, less their log: who is a member, whose data is where, who leads, and what each
-/// has seen of it. Changes of members are law-abiding or the test is over.</summary>
+/// <summary>Simulates a cluster's members without a Raft log: the membership, data locations, leader and each member's
+/// view. An unsafe membership change fails the test.</summary>
 public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 {
     private const long RoomyBytes = 20480;
     private const ulong FirstClusterId = 0xc1;
 
-    private Dictionary<string, ulong> _data = []; // by the uid of the claim: which member's data it holds
-    private Dictionary<ulong, string> _views = []; // the members as each has applied them
+    private Dictionary<string, ulong> _data = []; // claim UID to the ID of the member whose data it holds
+    private Dictionary<ulong, string> _views = []; // each member's view of the membership
     private readonly HashSet<string> _ran = []; // pods whose process has had data
-    private HashSet<string> _etcds = []; // members that no operator has made
+    private HashSet<string> _etcds = []; // external etcd members
     private List<MemberLine> _members = [];
     private ulong _nextId = 0xa0;
     private ulong _clusterId = FirstClusterId;
@@ -26,19 +26,19 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     public List<AlarmFound> Alarms { get; } = [];
 
-    /// <summary>Bytes of stores that have more than the usual; they have less once they were shortened.</summary>
+    /// <summary>The sizes of unusually large databases. Defragmentation reduces them.</summary>
     public Dictionary<string, long> StoreBytes { get; } = [];
 
-    /// <summary>Stores full of live data, which nothing shortens.</summary>
+    /// <summary>Members whose databases are full of live data and cannot shrink.</summary>
     public HashSet<string> FullStores { get; } = [];
 
-    /// <summary>Stores full of history, which nothing shortens before that is given up.</summary>
+    /// <summary>Members whose databases are full of history and shrink only after a compaction.</summary>
     public HashSet<string> FullOfHistory { get; } = [];
 
-    /// <summary>What all images hold, whatever they are called; null if they hold what they are called.</summary>
+    /// <summary>The version that all images report regardless of their tag; null to use the tag.</summary>
     public string? VersionInImages { get; set; }
 
-    /// <summary>What is wrong with the endpoints of an etcd cluster; null if nothing is.</summary>
+    /// <summary>The error returned by the external etcd's endpoints, if any.</summary>
     public string? EtcdFault { get; set; }
 
     /// <summary>The error that every request for a new learner gets; null if learners are accepted.</summary>
@@ -49,25 +49,25 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     public string EtcdVersion { get; set; } = "3.5.30";
 
-    /// <summary>How the members of an etcd cluster speak with each other.</summary>
+    /// <summary>The peer URL scheme of the external etcd.</summary>
     public string EtcdPeerScheme { get; set; } = "http";
 
     public ulong EtcdClusterId { get; set; } = FirstClusterId;
 
-    /// <summary>Members whose processes run and answer nobody.</summary>
+    /// <summary>Members that run but do not respond.</summary>
     public HashSet<string> Silent { get; } = [];
 
-    /// <summary>What somebody else answers at the address of a member.</summary>
+    /// <summary>Responses from another process at a member's address.</summary>
     public Dictionary<string, MemberReport> Impostors { get; } = [];
 
     public ulong Leader { get; private set; }
 
-    /// <summary>Whether voters learn of a change of members a tick later than the one that was asked.</summary>
+    /// <summary>Whether other voters apply a membership change one tick after the member that received it.</summary>
     public bool AreViewsLate { get; set; }
 
     public int VoterCount => _members.Count(line => !line.IsLearner);
 
-    /// <summary>The same members, less what is wrong with some, for another world.</summary>
+    /// <summary>Copies the members for another harness, without their injected faults.</summary>
     public SimulatedMembers Copy(MemoryApi itsApi, Fate itsFate) => new(itsApi, itsFate)
     {
         _data = new Dictionary<string, ulong>(_data),
@@ -81,7 +81,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     public static string HostOf(MemberLine line) => new Uri(line.PeerUrl).Host.Split('.')[0];
 
-    /// <summary>Empties a volume behind everybody's back.</summary>
+    /// <summary>Silently erases a volume's data.</summary>
     public void Empty(string member) => _data.Remove(ClaimOf(member)?.Uid() ?? "");
 
     /// <summary>Allows a new cluster to form, with another ID.</summary>
@@ -93,7 +93,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     public bool IsVoter(string member) => _members.Exists(line => !line.IsLearner && HostOf(line) == member);
 
-    /// <summary>Begins with a cluster that nobody here has made.</summary>
+    /// <summary>Starts with an external etcd cluster.</summary>
     public void BeginWithEtcd(int count)
     {
         for (int number = 0; number < count; number++)
@@ -117,7 +117,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
     private bool IsOursUp(string member) => Answers(member) &&
         api.All<V1Pod>().Any(pod => pod.Name() == member && pod.DeletionTimestamp() is null);
 
-    /// <summary>A process that is told to end serves until it has.</summary>
+    /// <summary>A terminating pod keeps serving until it exits.</summary>
     private bool Answers(string member) => _etcds.Contains(member)
         ? IsEtcdUp(member)
         : MemberOn(member) is { } id && _members.Exists(line => line.Id == id) && !Silent.Contains(member) &&
@@ -125,10 +125,10 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     public bool HasQuorum() => HasQuorumWithout(member: null);
 
-    /// <summary>Whether the voters would be a quorum if this one did not run.</summary>
+    /// <summary>Whether the cluster would have quorum without this member.</summary>
     public bool HasQuorumWithout(string? member) => IsQuorum(host => host != member && IsUp(host));
 
-    /// <summary>Whether they are one at this moment, whoever is about to end.</summary>
+    /// <summary>Whether the cluster has quorum right now, counting terminating members.</summary>
     private bool Serves() => IsQuorum(Answers);
 
     private bool IsQuorum(Func<string, bool> counts)
@@ -137,11 +137,11 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
         return voters.Length > 0 && voters.Count(line => counts(HostOf(line))) >= (voters.Length / 2) + 1;
     }
 
-    /// <summary>Lets a change of members take effect that was asked for long ago.</summary>
+    /// <summary>Applies a delayed MemberAdd request.</summary>
     public void AddLate(string peerUrl, bool isLearner) =>
         _members.Add(new MemberLine(_nextId++, "", peerUrl, isLearner));
 
-    /// <summary>Lets everybody learn of all that has happened.</summary>
+    /// <summary>Updates every member's view and elects a leader.</summary>
     public void Tick()
     {
         foreach (MemberLine line in _members)
@@ -149,8 +149,8 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
         Elect();
     }
 
-    /// <summary>What a process does with its flags and its volume when it starts.</summary>
-    /// <returns>Whether it runs.</returns>
+    /// <summary>Simulates a kv-node start with the pod's flags and volume.</summary>
+    /// <returns>Whether the start succeeded.</returns>
     public bool Start(V1Pod pod, V1PersistentVolumeClaim claim)
     {
         if (!_data.TryGetValue(claim.Uid(), out ulong id) && !TryStartEmpty(pod, claim, out id))
@@ -256,8 +256,8 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
     public Task DisarmAsync(MemberEndpoint member, AlarmFound alarm, CancellationToken stop) =>
         Change("disarm", () => Alarms.Remove(alarm));
 
-    /// <summary>Who was there before goes only when that is asked for, when all of ours are in, and not as the leader.
-    /// </summary>
+    /// <summary>An original etcd member may be removed only on request, after all new members have joined, and when it
+    /// is not the leader.</summary>
     private void DemandFinal(MemberLine line)
     {
         V1KvCluster cluster = api.All<V1KvCluster>().Single();
@@ -305,7 +305,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
         return new MemberReport(answer, serves ? [.. _members] : null, Alarms.Count > 0);
     }
 
-    /// <summary>What the image of its pod is called, unless something else is in there.</summary>
+    /// <summary>The version in the pod's image tag, unless overridden.</summary>
     private string VersionOf(string member) => VersionInImages ?? api.All<V1Pod>()
         .Where(pod => pod.Name() == member).Select(pod => VersionSteps.OfImage(pod.Spec.Containers![0].Image!))
         .FirstOrDefault()?.ToString() ?? "";
@@ -332,7 +332,8 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
         }
     }
 
-    /// <summary>A node on an empty volume forms a cluster, or joins one that counts it as a learner, or ends.</summary>
+    /// <summary>On an empty volume, a node bootstraps a cluster, joins one that lists it as a learner, or exits.
+    /// </summary>
     private bool TryStartEmpty(V1Pod pod, V1PersistentVolumeClaim claim, out ulong id)
     {
         id = 0;
@@ -367,7 +368,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
         return true;
     }
 
-    /// <summary>Takes the others out, as a node does that is told to go on alone.</summary>
+    /// <summary>Removes all other members, as --force-new-cluster does.</summary>
     private int ForceAlone(V1Pod pod, ulong id)
     {
         Demand(IsNobodyElse(pod), "a second majority");

@@ -4,14 +4,13 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>Whoever takes the snapshots that are asked for: each is begun in one turn of the world and over in the
-/// next.</summary>
+/// <summary>Simulates the snapshot controller. Each snapshot starts in one tick and finishes in the next.</summary>
 public sealed class SimulatedSnapshots(MemoryApi api, TimeProvider clock)
 {
-    /// <summary>What each waits for; empty for nothing.</summary>
+    /// <summary>If not empty, snapshots stay pending with this message.</summary>
     public string Awaited { get; set; } = "";
 
-    /// <summary>Whether each fails.</summary>
+    /// <summary>Whether snapshots fail.</summary>
     public bool DoFail { get; set; }
 
 

@@ -4,8 +4,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>Whole lives of clusters while calls fail in every way, caches are behind, watches are cut, the operator
-/// dies, and an older operator still believes that it leads.</summary>
+/// <summary>Runs cluster lifecycles with failing calls, stale caches, broken watches, operator crashes, and a former
+/// leader that still acts.</summary>
 public sealed class StormTests
 {
     private const int StepsMax = 6000;
@@ -36,7 +36,7 @@ public sealed class StormTests
         }
     }
 
-    /// <summary>Changes that come before the last is finished.</summary>
+    /// <summary>Changes the spec again before the previous change has finished.</summary>
     [Theory]
     [Seeds(20)]
     public async Task Changes_of_mind_in_a_storm_end_in_what_was_said_last(int seed)
@@ -80,8 +80,7 @@ public sealed class StormTests
         }
     }
 
-    /// <summary>A turn of the world in which the operator passes as often as it likes, and sees as much as it may.
-    /// </summary>
+    /// <summary>Runs one tick with a random number of reconciles and random cache lag.</summary>
     private static async Task StepAsync(Harness harness, Random random)
     {
         harness.Cache.Lag = random.Next(4) == 0 ? random.Next(8) : 0;
@@ -97,7 +96,7 @@ public sealed class StormTests
         harness.Tick();
     }
 
-    /// <summary>The watch is too old (410), so all is listed anew.</summary>
+    /// <summary>Relists, as after an expired watch (410).</summary>
     private static void Mend(LaggingObjects cache)
     {
         cache.IsCut = false;

@@ -5,7 +5,7 @@ namespace Kv.Operator.Tests.Reconciling;
 
 public sealed class StrandedVolumeTests
 {
-    /// <summary>Its claim stays bound, and its pod waits for a node that never comes.</summary>
+    /// <summary>The member's claim stays bound, and its pod waits for a node that no longer exists.</summary>
     [Theory]
     [InlineData("gone", true)]
     [InlineData("there", false)]

@@ -6,7 +6,7 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>What comes before the first member of an upgrade is touched.</summary>
+/// <summary>Tests the snapshot that precedes an upgrade.</summary>
 public sealed class UpgradeTests
 {
     private const string Next = "good:3.7.2";
@@ -70,7 +70,6 @@ public sealed class UpgradeTests
         Assert.Contains(Next, ImagesOf(harness), StringComparison.Ordinal);
     }
 
-    /// <summary>Nobody waits for a snapshot to get back what ran.</summary>
     [Fact]
     public async Task Going_back_from_a_version_that_does_not_come_up_waits_for_no_snapshot()
     {
@@ -88,8 +87,8 @@ public sealed class UpgradeTests
         Assert.Null(harness.Cluster!.Status.UpgradeSnapshot);
     }
 
-    /// <summary>Nor where there is nobody else to ask for one. The only member serves until its pod is gone, with the
-    /// old version, and that says nothing of the new one.</summary>
+    /// <summary>A rollback needs no snapshot here either. The only member serves with the old version until its pod
+    /// exits, which must not count as success of the new one.</summary>
     [Fact]
     public async Task A_cluster_of_one_goes_back_from_a_version_that_does_not_come_up()
     {
@@ -101,7 +100,7 @@ public sealed class UpgradeTests
         harness.Change(cluster => cluster.Spec.Image = Next);
         for (int turn = 0; turn < 100 && !ImagesOf(harness).Contains(Next, StringComparison.Ordinal); turn++)
         {
-            await harness.PassAsync(); // more than one before the world has followed
+            await harness.PassAsync(); // reconcile more than once per tick
             await harness.PassAsync();
             await harness.StepAsync();
         }
@@ -182,7 +181,7 @@ public sealed class UpgradeTests
         Assert.Single(harness.Events, each => each.StartsWith("Normal SkipSnapshot ", StringComparison.Ordinal));
     }
 
-    /// <summary>A member that is lost meanwhile comes back as it was, and other changes are made.</summary>
+    /// <summary>A lost member is recreated with the old image, and other spec changes are applied.</summary>
     [Fact]
     public async Task While_the_snapshot_is_awaited_all_else_goes_on_with_the_old_version()
     {

@@ -7,16 +7,16 @@ using Kv.Operator.Tests.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>What no operator may do to objects, whatever befell it: touch what is not ours, take a quorum away, take
-/// data away that is in use, form a cluster twice, let go too early. What may not be done to members is said by
-/// <see cref="SimulatedMembers"/>.</summary>
+/// <summary>Safety invariants for the operator's API writes. It must never touch other owners' objects, break quorum,
+/// delete data in use, bootstrap twice, or remove its finalizer early. <see cref="SimulatedMembers"/> checks the
+/// invariants for member calls.</summary>
 public sealed class WorldLaws(MemoryApi api, SimulatedMembers members, string clusterUid)
 {
     private readonly Dictionary<string, int> _created = [];
 
     public string ClusterUid { get; set; } = clusterUid;
 
-    /// <summary>How often objects of a kind were made under a name.</summary>
+    /// <summary>The number of times that objects of this kind were created.</summary>
     public int CreatedOf<TEntity>() => _created.Where(each => each.Key.StartsWith(
         typeof(TEntity).Name + " ", StringComparison.Ordinal)).Sum(each => each.Value);
 
@@ -72,7 +72,7 @@ public sealed class WorldLaws(MemoryApi api, SimulatedMembers members, string cl
             _ => false,
         };
         if (isThere)
-            return; // it will be told so
+            return; // the API will report AlreadyExists
 
         string key = $"{made.GetType().Name} {made.Name()}";
         _created[key] = _created.GetValueOrDefault(key) + 1;
@@ -88,7 +88,7 @@ public sealed class WorldLaws(MemoryApi api, SimulatedMembers members, string cl
             "a pod without its volume");
     }
 
-    /// <summary>Nobody gets another version than all have had before a snapshot of that was found right.</summary>
+    /// <summary>No member may get a new version before a snapshot of the old one is verified.</summary>
     private void DemandSnapshot(V1Pod pod, V1KvCluster cluster)
     {
         string image = pod.Spec.Containers![0].Image!;

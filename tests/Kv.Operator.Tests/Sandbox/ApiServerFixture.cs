@@ -4,23 +4,22 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>The API server that the tests of this assembly share, running. Each test works in a namespace of its
-/// own.</summary>
+/// <summary>Provides the assembly's shared API server. Each test uses its own namespace.</summary>
 public sealed class ApiServerFixture(SharedApiServer shared) : IAsyncLifetime
 {
     internal IApiServer Server => shared.Server;
 
-    /// <summary>May do anything.</summary>
+    /// <summary>An administrator client.</summary>
     internal SandboxClient Client => shared.Client;
 
-    /// <summary>The same server for somebody who may do nothing but what rules give to the user guest.</summary>
+    /// <summary>A client for the user "guest", which has only explicitly granted permissions.</summary>
     internal SandboxClient Guest => shared.Guest;
 
     internal Kubectl Kubectl => shared.Kubectl;
 
     internal Task ClustersDefinedAsync() => shared.ClustersDefinedAsync();
 
-    /// <summary>Makes a namespace that nobody else uses.</summary>
+    /// <summary>Creates a unique namespace.</summary>
     internal Task<string> NamespaceAsync() => shared.NamespaceAsync();
 
     /// <summary>Creates a KvCluster in a namespace of its own.</summary>

@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>What clients rely on when they read, write and delete.</summary>
+/// <summary>Tests the read, write and delete semantics that clients rely on.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<ApiServerFixture>
 {
@@ -86,7 +86,7 @@ public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<Api
 
         Assert.Equal((422, "Invalid"), (fault.Code, fault.Reason));
 
-        // Others may follow from the first.
+        // Check only the first cause; later ones may be its consequences.
         JsonObject cause = fault.Status.Items("details", "causes").First();
         Assert.Equal(field, cause.Text("field"));
         Assert.Contains(message, cause.Text("message"), StringComparison.Ordinal);

@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>Server-side apply: who manages what.</summary>
+/// <summary>Tests field ownership in server-side apply.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class ApplyTests(ApiServerFixture fixture) : IClassFixture<ApiServerFixture>
 {

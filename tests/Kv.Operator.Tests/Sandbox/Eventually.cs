@@ -1,13 +1,14 @@
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>For what a server learns by watching its own store, and so a moment after it has answered.</summary>
+/// <summary>Polls for effects that the API server applies shortly after responding, by watching its own store.
+/// </summary>
 internal static class Eventually
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Asks until it is so.</summary>
-    /// <exception cref="OperationCanceledException">It has not been for 20 s.</exception>
+    /// <summary>Polls until the condition is true.</summary>
+    /// <exception cref="OperationCanceledException">It is still false after 20 s.</exception>
     public static async Task IsAsync(Func<Task<bool>> isSo)
     {
         using var patience = new CancellationTokenSource(Patience);

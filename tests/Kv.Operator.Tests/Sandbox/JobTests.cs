@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>Jobs as Kubernetes runs them, as far as the operator's are concerned.</summary>
+/// <summary>Tests the Job behaviour that the operator relies on.</summary>
 public sealed class JobTests(SandboxFixture sandbox) : IClassFixture<SandboxFixture>
 {
     [Fact]

@@ -7,7 +7,7 @@ internal sealed class Kubectl(string kubeconfig, string cache)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Runs it; the test fails if it does.</summary>
+    /// <summary>Runs kubectl and asserts that it succeeds.</summary>
     public async Task<string> RunAsync(params string[] arguments)
     {
         (int code, string output, string error) = await TryAsync(arguments);
@@ -15,7 +15,7 @@ internal sealed class Kubectl(string kubeconfig, string cache)
         return output + error;
     }
 
-    /// <summary>Runs it with something on its input.</summary>
+    /// <summary>Runs kubectl with the given stdin.</summary>
     public async Task<string> RunWithAsync(string input, params string[] arguments)
     {
         (int code, string output, string error) = await TryAsync(arguments, input);
@@ -23,7 +23,7 @@ internal sealed class Kubectl(string kubeconfig, string cache)
         return output + error;
     }
 
-    /// <summary>Runs it to see it fail; what it says.</summary>
+    /// <summary>Runs kubectl, asserts that it fails, and returns its output.</summary>
     public async Task<string> FailAsync(string? input, params string[] arguments)
     {
         (int code, string output, string error) = await TryAsync(arguments, input);

@@ -77,7 +77,8 @@ public sealed class KubectlTests(ApiServerFixture fixture) : IClassFixture<ApiSe
         Assert.Equal("3 2 gold hello", await FieldAsync(
             space, "{.spec.replicas} {.spec.minimum} {.metadata.labels.tier} {.metadata.annotations.note}"));
 
-        const string Editor = "sed -i 's/minimum: 2/minimum: 1/'"; // kubectl runs it by a shell, with the file's name
+        // kubectl runs it in a shell and appends the file name
+        const string Editor = "sed -i 's/minimum: 2/minimum: 1/'";
         (int code, string output, string error) = await Kubectl.TryAsync(
             ["edit", "wd", "one", "-n", space], environment: ("KUBE_EDITOR", Editor));
         Assert.True(code == 0, output + error);

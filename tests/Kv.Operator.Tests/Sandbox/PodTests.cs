@@ -4,10 +4,11 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>Pods as processes: real ones, each with the files, names and variables that its spec asks for.</summary>
+/// <summary>Tests that sandbox pods run as real processes with the files, host names and variables from their spec.
+/// </summary>
 public sealed class PodTests(SandboxFixture sandbox) : IClassFixture<SandboxFixture>
 {
-    // A pod that looks at all it is given.
+    // A pod that reads everything that its spec provides.
     private const string Seer =
         """
         apiVersion: v1
@@ -197,7 +198,7 @@ public sealed class PodTests(SandboxFixture sandbox) : IClassFixture<SandboxFixt
         await File.WriteAllTextAsync(Path.Combine(Path.GetDirectoryName(file)!, "seen"), "");
         await sandbox.UntilGoneAsync(path);
 
-        // The claim had to wait for its pod, the volume for its claim.
+        // The claim is deleted only after its pod, and the volume only after its claim.
         await sandbox.UntilGoneAsync(ObjectPath.Core("persistentvolumeclaims", space, "c"));
         await sandbox.UntilGoneAsync(ObjectPath.Core("persistentvolumes", name: claim.Text("spec", "volumeName")!));
         Assert.False(File.Exists(file));

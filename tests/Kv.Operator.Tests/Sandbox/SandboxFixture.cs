@@ -5,8 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>The sandbox that the tests of this assembly share, running. Each test works in a namespace of its
-/// own.</summary>
+/// <summary>Provides the assembly's shared sandbox. Each test uses its own namespace.</summary>
 public sealed class SandboxFixture(SharedSandbox shared) : IAsyncLifetime
 {
     internal SandboxCluster Cluster => shared.Cluster;

@@ -2,11 +2,11 @@ using Kv.Sandbox.Client;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>A server has to get ready for a kind that it has only just heard of: until then it answers as if there were
-/// none, also after it has called the definition established.</summary>
+/// <summary>Waits until a new CRD is served. The API server may still answer 404 for a moment after it reports the CRD
+/// as established.</summary>
 internal static class ServedKind
 {
-    /// <param name="path">Of all objects of the kind.</param>
+    /// <param name="path">The kind's collection path.</param>
     public static Task AwaitAsync(SandboxClient client, string path) =>
         Eventually.IsAsync(() => IsServedAsync(client, path));
 

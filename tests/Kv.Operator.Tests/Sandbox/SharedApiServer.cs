@@ -12,8 +12,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>One API server for all tests of this assembly, started when the first asks for it: the sandbox's, or
-/// Kubernetes' own, by which the sandbox's is judged, if <c>KV_KUBERNETES</c> says where that is.</summary>
+/// <summary>One lazily started API server for all tests in this assembly. It is the sandbox's, or the upstream
+/// kube-apiserver as a reference if <c>KV_KUBERNETES</c> is set.</summary>
 public sealed class SharedApiServer : IAsyncDisposable
 {
     internal const string AdminToken = "admin-of-the-tests";
@@ -34,20 +34,20 @@ public sealed class SharedApiServer : IAsyncDisposable
 
     internal IApiServer Server => _server!;
 
-    /// <summary>May do anything.</summary>
+    /// <summary>An administrator client.</summary>
     internal SandboxClient Client => _client!;
 
     internal Kubectl Kubectl { get; private set; } = null!;
 
-    /// <summary>The same server for somebody who may do nothing but what rules give to the user guest.</summary>
+    /// <summary>A client for the user "guest", which has only explicitly granted permissions.</summary>
     internal SandboxClient Guest { get; private set; } = null!;
 
     public Task StartedAsync() => _started.Value;
 
-    /// <summary>From then on there can be KvClusters.</summary>
+    /// <summary>Installs the operator's CRDs, once.</summary>
     internal Task ClustersDefinedAsync() => _defined.Value;
 
-    /// <summary>Makes a namespace that nobody else uses.</summary>
+    /// <summary>Creates a unique namespace.</summary>
     internal async Task<string> NamespaceAsync()
     {
         string name = $"test-{Interlocked.Increment(ref _namespaces)}";
@@ -55,7 +55,7 @@ public sealed class SharedApiServer : IAsyncDisposable
         if (KubernetesPrograms.Folder is null)
             return name;
 
-        // Until a controller has given the namespace its account, pods are refused there.
+        // Pods are rejected until a controller has created the namespace's default service account.
         string account = ObjectPath.Core("serviceaccounts", name) + "/default";
         await Eventually.IsAsync(async () => await Client.FindAsync(account) is not null);
         return name;
@@ -81,7 +81,7 @@ public sealed class SharedApiServer : IAsyncDisposable
             }
             catch (ApiFaultException fault) when (fault.Reason == "AlreadyExists")
             {
-                // A test that applies the files has been here before.
+                // Another test has already applied the CRD.
             }
 
             string plural = definition.Text("spec", "names", "plural")!;

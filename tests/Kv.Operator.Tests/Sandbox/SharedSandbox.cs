@@ -10,7 +10,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>One whole sandbox for all tests of this assembly, started when the first asks for it.</summary>
+/// <summary>One lazily started sandbox for all tests in this assembly.</summary>
 public sealed class SharedSandbox : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -39,7 +39,7 @@ public sealed class SharedSandbox : IAsyncDisposable
         return name;
     }
 
-    /// <summary>Waits until an object is as wanted; the test fails with how it is if that takes too long.</summary>
+    /// <summary>Waits until an object meets a condition. On timeout, fails the test with the object's state.</summary>
     internal async Task<JsonObject> UntilAsync(string path, Func<JsonObject, bool> isSo)
     {
         using var timer = new PeriodicTimer(Interval);

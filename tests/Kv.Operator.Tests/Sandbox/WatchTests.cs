@@ -5,7 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>Watches: all changes once and in order, each as the watcher's selector sees it.</summary>
+/// <summary>A watch must deliver each change once and in order, as seen through its selector.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class WatchTests(ApiServerFixture fixture) : IClassFixture<ApiServerFixture>
 {
@@ -55,7 +55,7 @@ public sealed class WatchTests(ApiServerFixture fixture) : IClassFixture<ApiServ
     }
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.Sandbox)] // how often there are any is another's business there
+    [Kubernetes(KubernetesAttribute.Sandbox)] // upstream chooses its own bookmark interval
     public async Task Bookmarks_tell_how_far_the_store_is()
     {
         string space = await StartAsync();
@@ -72,7 +72,7 @@ public sealed class WatchTests(ApiServerFixture fixture) : IClassFixture<ApiServ
     }
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.Sandbox)] // from 1.34 on pages come out of a cache, which remembers longer
+    [Kubernetes(KubernetesAttribute.Sandbox)] // since 1.34, pages come from a longer-lived cache
     public async Task What_was_compacted_is_gone_for_watches_and_pages()
     {
         string space = await StartAsync();

@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Sandbox;
 
-/// <summary>A custom resource with something of everything, for the tests of the API server.</summary>
+/// <summary>A custom resource that uses many schema features, for API server tests.</summary>
 internal static class Widgets
 {
     public const string Path = "/apis/example.test/v1";
@@ -88,7 +88,7 @@ internal static class Widgets
                             status: { type: string }
         """;
 
-    /// <summary>Makes the kind known, if no test has before.</summary>
+    /// <summary>Creates the CRD unless it exists.</summary>
     public static async Task DefineAsync(SandboxClient client)
     {
         try
@@ -98,7 +98,7 @@ internal static class Widgets
         }
         catch (ApiFaultException fault) when (fault.Code == 409)
         {
-            // It is known.
+            // It already exists.
         }
 
         await ServedKind.AwaitAsync(client, $"{Path}/widgets");

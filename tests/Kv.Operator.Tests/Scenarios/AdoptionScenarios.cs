@@ -5,15 +5,14 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>A cluster of real etcds changes hands while clients write and read.</summary>
+/// <summary>Adopts a real etcd cluster under client load.</summary>
 [Collection(ScenarioCollection.Name)]
 public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper output)
 {
-    // What a leader that is an etcd says while it hands leadership on. It has not proposed what was asked for.
+    // An etcd leader returns this during a leadership transfer. The request was not proposed.
     private const string Dropped = "raft proposal dropped";
 
-    // What an etcd says that was taken out of the cluster and ends, and none of ours. What was asked for may be done or
-    // not, as if it had said nothing.
+    // A removed etcd member returns this as it exits; kv-node does not. The request's outcome is unknown.
     private const string Ended = "raft: stopped";
 
     private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(10);
@@ -30,7 +29,7 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
             spec.Replicas = 3;
             spec.Bootstrap = new BootstrapSpec
             {
-                // Of one; where the others are is what the cluster tells.
+                // One endpoint is enough; the operator finds the others in the member list.
                 FromEtcd = new EtcdSource { Endpoints = [etcds.Serving()[0].Address.ToString().TrimEnd('/')] },
             };
         });
@@ -39,8 +38,8 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
         await ChangeHandsAsync(cluster, etcds, seed);
     }
 
-    /// <summary>Both sides have certificates of one authority, that of the etcds. Who has others is told so, before
-    /// anything is done.</summary>
+    /// <summary>Both sides need certificates from the etcd cluster's CA. Other certificates must be reported before any
+    /// change is made.</summary>
     [Theory]
     [Seeds(1)]
     public async Task A_cluster_of_etcds_that_speak_TLS_changes_hands_as_soon_as_both_sides_trust_each_other(int seed)
@@ -88,8 +87,8 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
         await PeerPort.MustRejectClientsAsync(cluster);
     }
 
-    /// <summary>Waits until it is told that the certificates do not fit; nothing has been done by then.</summary>
-    /// <param name="notAs">What was told before.</param>
+    /// <summary>Waits until the status reports a certificate mismatch, and checks that nothing was changed.</summary>
+    /// <param name="notAs">The previous message, which is ignored.</param>
     private async Task<string> UntilUntrustedAsync(ScenarioCluster cluster, string notAs)
     {
         V1KvCluster found = await cluster.UntilAsync(
@@ -104,8 +103,8 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
         return told;
     }
 
-    /// <summary>Our members join and get votes, and the others leave when that is asked for, while clients write and
-    /// read.</summary>
+    /// <summary>Under load, the new members join and are promoted; then the etcd members are removed on request.
+    /// </summary>
     private async Task ChangeHandsAsync(ScenarioCluster cluster, EtcdPods etcds, int seed)
     {
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
@@ -152,7 +151,7 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
         Assert.All(load.Refusals, each => Assert.True(IsRetriable(each.Code, each.Detail), $"{each}"));
     }
 
-    /// <summary>What clients try again, with this member or another.</summary>
+    /// <summary>Whether a client would retry this error, on the same member or another.</summary>
     private static bool IsRetriable(StatusCode code, string detail) =>
         code is StatusCode.Unavailable or StatusCode.DeadlineExceeded
         || (code == StatusCode.Unknown && detail is Dropped or Ended);

@@ -9,7 +9,8 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>A user enables authentication without thinking of the operator, and then follows the status.</summary>
+/// <summary>A user enables authentication without giving the operator credentials, then follows the advice in the
+/// status.</summary>
 public sealed class AuthScenarios(ScenarioSite site) : IClassFixture<ScenarioSite>
 {
     private const string Password = "secret";

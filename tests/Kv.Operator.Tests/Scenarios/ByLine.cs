@@ -3,8 +3,8 @@ using Xunit.v3;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Runs tests in the order in which they are written: each leaves its cluster to the next as it should be,
-/// and makes one of its own if it finds none.</summary>
+/// <summary>Runs tests in source order. Each leaves a healthy cluster for the next, and creates one if there is none.
+/// </summary>
 public sealed class ByLine : ITestCaseOrderer
 {
     public IReadOnlyCollection<TTestCase> OrderTestCases<TTestCase>(IReadOnlyCollection<TTestCase> testCases)

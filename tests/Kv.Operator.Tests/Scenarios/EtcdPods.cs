@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>A cluster of real etcds in pods that somebody made by hand, long before there was an operator.</summary>
+/// <summary>A real etcd cluster in manually created pods that the operator does not manage.</summary>
 internal sealed class EtcdPods : IAsyncDisposable
 {
     private const string Label = "scenario-etcd";
@@ -32,7 +32,7 @@ internal sealed class EtcdPods : IAsyncDisposable
         _following = _pods.RunAsync(_stop.Token);
     }
 
-    /// <param name="trust">By what they speak TLS with clients and with each other; null for plain text.</param>
+    /// <param name="trust">The CA for client and peer TLS; null for plain text.</param>
     public static async Task<EtcdPods> StartAsync(ScenarioSite site, int count, EtcdTrust? trust = null)
     {
         RealEtcd.MustBeThere();
@@ -51,7 +51,7 @@ internal sealed class EtcdPods : IAsyncDisposable
     }
 
     /// <summary>Three members of an old etcd, two of which joined as learners. The log is compacted, so a new member
-    /// receives a page file that still calls them learners.</summary>
+    /// receives a database file that still lists them as learners.</summary>
     public static async Task<EtcdPods> StartWithHistoryAsync(ScenarioSite site)
     {
         const int MoreThanTheLogKeeps = 5500;
@@ -99,7 +99,7 @@ internal sealed class EtcdPods : IAsyncDisposable
         }
     }
 
-    /// <summary>Those that serve clients.</summary>
+    /// <summary>The members that are ready for clients.</summary>
     public IReadOnlyList<MemberEndpoint> Serving() =>
     [
         .. _pods.List().Where(pod => pod.DeletionTimestamp() is null && ScenarioCluster.IsPodReady(pod))
@@ -133,7 +133,7 @@ internal sealed class EtcdPods : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // That is how it ends.
+            // Expected at shutdown.
         }
 
         _stop.Dispose();
@@ -147,8 +147,8 @@ internal sealed class EtcdPods : IAsyncDisposable
 
     private string[] NamesOfPods() => [$"*.{_name}.{_site.Space}.svc.cluster.local"];
 
-    /// <summary>Clients ask at addresses, which are not known before there are pods. Etcd reads its certificate again
-    /// for each connection.</summary>
+    /// <summary>Adds the pod IP addresses to the certificate once they are known, because clients connect by address.
+    /// etcd reloads its certificate for each connection.</summary>
     private async Task NameAddressesAsync(EtcdTrust trust)
     {
         await trust.KeepAsync(_name, [.. NamesOfPods(), .. _pods.List().Select(pod => pod.Status.PodIP!)]);
@@ -201,7 +201,7 @@ internal sealed class EtcdPods : IAsyncDisposable
         {
             Hostname = name,
             Subdomain = _name,
-            RestartPolicy = "Never", // whoever has been taken out of the cluster ends
+            RestartPolicy = "Never", // a removed member exits
             TerminationGracePeriodSeconds = 2,
             Containers =
             [
@@ -220,7 +220,7 @@ internal sealed class EtcdPods : IAsyncDisposable
                         $"--initial-advertise-peer-urls={PeerUrlOf(name)}",
                         $"--initial-cluster={all}",
                         $"--initial-cluster-state={state}",
-                        "--snapshot-count=200", // whoever joins is sent a snapshot
+                        "--snapshot-count=200", // so that new members need a snapshot
                         .. Tls(),
                     ],
                     Env =

@@ -6,8 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>The authority of a cluster of etcds, in the hands of who runs it: all that is to speak with it, or to be of
-/// it, has certificates from there.</summary>
+/// <summary>The CA of an external etcd cluster. It issues the certificates of all its clients and members.</summary>
 internal sealed class EtcdTrust
 {
     private readonly ScenarioSite _site;
@@ -19,11 +18,10 @@ internal sealed class EtcdTrust
         Client = Issue("client", []);
     }
 
-    /// <summary>What a client trusts and shows.</summary>
+    /// <summary>The CA bundle and certificate for a client.</summary>
     public MemberTrust Client { get; }
 
-    /// <summary>Writes a Secret with a certificate for these hosts, as servers and clients use it; over the one that is
-    /// there.</summary>
+    /// <summary>Creates or replaces a Secret with a server and client certificate for these hosts.</summary>
     public Task KeepAsync(string secretName, IReadOnlyList<string> hosts) =>
         WriteAsync(_site, secretName, Issue(secretName, hosts));
 
@@ -67,8 +65,8 @@ internal sealed class EtcdTrust
             await site.Client.UpdateAsync(secret);
     }
 
-    // Processes of the sandbox connect from 127.0.0.1, whatever address they listen at; both sides look whether who
-    // connects lives where its certificate says.
+    // Sandbox processes connect from 127.0.0.1 regardless of their listen address, and both etcd and kv-node check a
+    // peer's source address against its certificate.
     private MemberTrust Issue(string name, IReadOnlyList<string> hosts)
     {
         TestCertificate made = _authority.Issue(name, new CertificateWishes

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>The real <c>etcdutl</c>, as <c>tests/tools/get-etcd.sh</c> brings it.</summary>
+/// <summary>Runs the real <c>etcdutl</c>, downloaded by <c>tests/tools/get-etcd.sh</c>.</summary>
 internal static class EtcdUtl
 {
     private const string Version = "etcd-3.5.30";

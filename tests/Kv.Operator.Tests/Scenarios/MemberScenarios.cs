@@ -8,7 +8,7 @@ using static System.StringComparison;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>What befalls the members of a cluster of three, and its operator, while clients write and read.</summary>
+/// <summary>Tests member and operator failures in a three-member cluster under client load.</summary>
 [Collection(ScenarioCollection.Name)]
 [TestCaseOrderer(typeof(ByLine))]
 [Kubernetes(KubernetesAttribute.Own)]
@@ -67,8 +67,7 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
         output.WriteLine(await load.MustHoldAsync());
     }
 
-    /// <summary>The seed was told to form a cluster and the others to join one, and so are their processes when they
-    /// are started again.</summary>
+    /// <summary>A restarted container still has its original flags to bootstrap or join a cluster.</summary>
     [Theory]
     [Seeds(1)]
     [Kubernetes(KubernetesAttribute.Real)]
@@ -240,14 +239,14 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
         await cluster.UntilReadyAsync();
     }
 
-    /// <summary>The volume with all that is on it; it goes when no pod has it any more.</summary>
+    /// <summary>Deletes a member's claim, and its pod so that the claim is released.</summary>
     private async Task DeleteVolumeAsync(string member)
     {
         await site.Client.DeleteAsync<V1PersistentVolumeClaim>($"data-{member}", site.Space);
         await site.Client.DeleteAsync<V1Pod>(member, site.Space);
     }
 
-    /// <summary>The operator dies, is not missed, and comes back.</summary>
+    /// <summary>Kills the operator, checks that writes continue, and restarts it.</summary>
     private async Task RestartOperatorAsync(ScenarioLoad load)
     {
         await site.Operator.KillAsync();

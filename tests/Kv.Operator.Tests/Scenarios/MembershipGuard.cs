@@ -5,14 +5,14 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Looks at the members of a cluster all the time, and notes what must never be: two changes of members at
-/// once, two leaders in one term, a member that has forgotten its term, or one of another cluster.</summary>
+/// <summary>Polls a cluster's members and records safety violations: concurrent membership changes, two leaders in one
+/// term, a term that goes backwards, or a wrong cluster ID.</summary>
 internal sealed class MembershipGuard : IAsyncDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(1);
 
-    // No change is asked for, done, seen and followed by the next one in less time than this.
+    // The shortest possible time between two sequential membership changes.
     private static readonly TimeSpan StepMin = TimeSpan.FromMilliseconds(100);
 
     private readonly ScenarioCluster _cluster;
@@ -35,7 +35,7 @@ internal sealed class MembershipGuard : IAsyncDisposable
         _running = Task.Run(RunAsync);
     }
 
-    /// <summary>What became of the members, change by change.</summary>
+    /// <summary>The log of observed membership changes.</summary>
     public string Story
     {
         get
@@ -45,7 +45,7 @@ internal sealed class MembershipGuard : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether a process has called itself that member when it was asked after that time.</summary>
+    /// <summary>Whether the member has answered a request sent after the given time.</summary>
     public bool HasAnsweredSince(ulong member, long time)
     {
         lock (_gate)
@@ -58,7 +58,7 @@ internal sealed class MembershipGuard : IAsyncDisposable
             Assert.True(_findings.Count == 0, $"{string.Join('\n', _findings)}\n{string.Join('\n', _story)}");
     }
 
-    /// <summary>The members as a quorum has them, from whoever answers.</summary>
+    /// <summary>Reads the linearizable member list from any responsive member.</summary>
     public async Task<IReadOnlyList<MemberLine>> ListAsync()
     {
         long start = TimeProvider.System.GetTimestamp();
@@ -104,7 +104,7 @@ internal sealed class MembershipGuard : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // That is how it ends.
+            // Expected at shutdown.
         }
     }
 
@@ -119,7 +119,7 @@ internal sealed class MembershipGuard : IAsyncDisposable
         }
         catch (RpcException)
         {
-            // It does not serve; whether that matters is for others to say.
+            // The member is not serving. Availability is checked elsewhere.
         }
     }
 
@@ -166,8 +166,8 @@ internal sealed class MembershipGuard : IAsyncDisposable
         }
     }
 
-    // An etcd reads its term and its leader one after the other, so that while they change it tells of the next leader
-    // in the last term: what it says counts when it says it twice. Ours tells both of one moment.
+    // etcd reads its term and leader separately, so during an election it may report the new leader with the old term.
+    // Its status therefore counts only if reported twice. kv-node reads both atomically.
     private static bool IsEtcd(StatusResponse status) => status.Version.StartsWith("3.5.", StringComparison.Ordinal);
 
     private void Compare(IReadOnlyList<MemberLine> list, long asked)

@@ -4,9 +4,8 @@ using Kv.Sandbox.ApiServer.Storage;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>The operator as it is shipped: a process, which can be killed at any moment and started again. It elects
-/// no leader, so that the next one need not wait for a lease to run out: there is never a second one beside
-/// it.</summary>
+/// <summary>Runs the real operator as a process that can be killed and restarted. Leader election is off, so a restart
+/// does not wait for a Lease; only one instance runs at a time.</summary>
 internal sealed class OperatorRun(string kubeconfig, string space, params string[] flags) : IDisposable
 {
     private const int LinesMax = 400;
@@ -14,10 +13,9 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
     private readonly Queue<string> _lines = new();
     private Process? _process;
 
-    /// <summary>Where it is: beside this program.</summary>
     public static string Program => Path.Combine(AppContext.BaseDirectory, "kv-operator");
 
-    /// <summary>The last lines it has written.</summary>
+    /// <summary>The last lines of output.</summary>
     public string Output
     {
         get
@@ -54,7 +52,7 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
         _process.BeginErrorReadLine();
     }
 
-    /// <summary>Ends it as a crash does: it has no time to put anything down.</summary>
+    /// <summary>Kills the operator without a graceful shutdown.</summary>
     public async Task KillAsync()
     {
         if (_process is null)

@@ -3,8 +3,8 @@ using Kv.Sandbox.Kubelet;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Images of the node that are not the one that was built with these tests: one that says of itself that it is
-/// the next version, which is all that other members and the operator see of it, and one that ends at once.</summary>
+/// <summary>Fake kv-node images for upgrade tests. One only reports the next version number, and the other exits
+/// immediately.</summary>
 internal static class OtherBuilds
 {
     public const string NextVersion = "3.7.2";

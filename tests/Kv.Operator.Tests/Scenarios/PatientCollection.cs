@@ -1,7 +1,7 @@
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Scenarios that may take their time: they run one after the other, but beside other tests, in a sandbox of
-/// their own.</summary>
+/// <summary>Scenarios that are not timing-sensitive. They run serially in their own sandbox, in parallel with other
+/// tests.</summary>
 [CollectionDefinition(Name)]
 public sealed class PatientCollection : ICollectionFixture<ScenarioSite>
 {

@@ -7,10 +7,10 @@ internal static class RealEtcd
 {
     public const string Version = "3.5.30";
 
-    /// <summary>What pods call its image.</summary>
+    /// <summary>The image name used in pods.</summary>
     public const string Image = "etcd";
 
-    /// <summary>A version whose page file keeps promoted members as learners.</summary>
+    /// <summary>A version whose database file still lists promoted members as learners.</summary>
     public const string OldVersion = "3.5.16";
 
     public const string OldImage = "old-etcd";

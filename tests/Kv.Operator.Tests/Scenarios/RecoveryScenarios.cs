@@ -13,7 +13,7 @@ using static System.StringComparison;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Clusters that begin with a snapshot, and one that goes on from what is left of it.</summary>
+/// <summary>Tests restoring from snapshots and recovering from a surviving member.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
 [TestCaseOrderer(typeof(ByLine))]
 public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper output) : IClassFixture<ScenarioSite>
@@ -42,7 +42,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         string claim = await site.NewClaimAsync("backups");
         await using ScenarioCluster copy = await BeginAsync(claim, "source/of a day.db", replicas: 3);
 
-        // Nothing is there yet: told, and mended by putting it there.
+        // The missing file is reported, and the restore succeeds once it exists.
         await UntilToldAsync(copy, "RestoreFailed", "Could not find");
         await WriteAsync(claim, "source/of a day.db", snapshot);
         long start = Stopwatch.GetTimestamp();
@@ -79,7 +79,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         Assert.Equal(60, (await ReadAllAsync(copy)).Count);
         Assert.Equal(132 + Bump, await RevisionAsync(copy));
 
-        // A member that starts again keeps what it has: what was written since is there.
+        // A restarted member must keep later writes instead of restoring again.
         await PutAsync(copy, "after");
         string seed = copy.Pods.Single().Name();
         await copy.KillAsync(seed);
@@ -148,7 +148,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         string file = Path.Combine(await site.VolumeOfAsync(claim), taken.Status.Location!);
         byte[] snapshot = await File.ReadAllBytesAsync(file);
 
-        // Somebody puts another in its place, as sound as the first, and of another day.
+        // Replace the file with a different but valid snapshot.
         using TempDirectory other = Fixture.Decompress("3.5.30-snapshot.db");
         await WriteAsync(claim, taken.Status.Location!, await File.ReadAllBytesAsync(other["3.5.30-snapshot.db"]));
 
@@ -198,7 +198,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
     private async Task LoseAsync(ScenarioCluster cluster, string survivor)
     {
         string[] victims = [.. cluster.Pods.Select(pod => pod.Name()).Where(name => name != survivor)];
-        await site.Operator.KillAsync(); // so that it has no time to replace the first before the second is lost
+        await site.Operator.KillAsync(); // so that it cannot replace one member before the next is lost
         foreach (string victim in victims)
         {
             await site.Client.DeleteAsync<V1PersistentVolumeClaim>($"data-{victim}", site.Space);
@@ -209,7 +209,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         site.Operator.Start();
     }
 
-    /// <summary>Looks on: no member is added or removed, the survivor's pod and volume are as they were.</summary>
+    /// <summary>Checks for a while that the membership and the survivor's pod and volume stay unchanged.</summary>
     private async Task MustStayAsync(ScenarioCluster cluster, V1KvCluster lost, string survivor)
     {
         string pod = cluster.PodOf(survivor).Uid();
@@ -263,7 +263,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
 
     private static KV.KVClient KvOf(ScenarioCluster cluster) => new(cluster.Channels.For(cluster.Serving()[0]));
 
-    /// <returns>The revision of the last.</returns>
+    /// <returns>The revision of the last put.</returns>
     private static async Task<long> PutAsync(ScenarioCluster cluster, string prefix)
     {
         long revision = 0;
@@ -302,11 +302,11 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         MemberEndpoint endpoint = cluster.Running().Single(each => each.Member == member);
         long revision = await RevisionAsync(cluster);
         RangeResponse there = await new KV.KVClient(cluster.Channels.For(endpoint)).RangeAsync(
-            Everything(), deadline: DateTime.UtcNow + AnswerMax); // linearizable, and so after all before it
+            Everything(), deadline: DateTime.UtcNow + AnswerMax); // linearizable, so it sees all earlier writes
         Assert.Equal(revision, there.Header.Revision);
     }
 
-    /// <summary>What <c>etcdctl snapshot save</c> writes.</summary>
+    /// <summary>Downloads a snapshot, like <c>etcdctl snapshot save</c>.</summary>
     private static async Task<byte[]> SaveAsync(ScenarioCluster cluster)
     {
         using AsyncServerStreamingCall<SnapshotResponse> call =
@@ -336,7 +336,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         throw new InvalidOperationException("The watch ended without a word.");
     }
 
-    /// <summary>All members have the same history, by their own hash of it.</summary>
+    /// <summary>Asserts that all members have the same HashKV.</summary>
     private static async Task MustAgreeAsync(ScenarioCluster cluster)
     {
         long revision = await RevisionAsync(cluster);

@@ -3,7 +3,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Members come and go while clients write and read.</summary>
+/// <summary>Scales a cluster up and down under client load.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
 public sealed class ScaleScenarios(ScenarioSite site, ITestOutputHelper output) : IClassFixture<ScenarioSite>
 {

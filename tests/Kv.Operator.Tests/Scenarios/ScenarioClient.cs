@@ -7,8 +7,8 @@ using Request = Kv.Testing.Linearizability.Request;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>A client that asks for one thing after the other, of one member while that answers and then of another, and
-/// notes what it asked and was answered. What failed may have happened all the same, and is noted as that.</summary>
+/// <summary>A client that sends sequential requests to one member, switches members after a failure, and records
+/// requests and responses. A failed request is recorded as possibly applied.</summary>
 internal sealed class ScenarioClient(
     int number, ScenarioCluster cluster, ScenarioLoad load, TimeSpan pace, bool onlyPuts, Random random)
 {
@@ -19,7 +19,7 @@ internal sealed class ScenarioClient(
     private readonly Dictionary<string, long> _seen = [];
     private int _made;
 
-    /// <summary>Asks until it is to stop; returns when all that was asked is answered or given up.</summary>
+    /// <summary>Sends requests until stopped, and returns when all have completed or timed out.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         using var timer = new PeriodicTimer(pace);

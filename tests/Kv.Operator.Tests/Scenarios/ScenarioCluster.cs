@@ -13,7 +13,7 @@ using WriteOptions = Kv.Kubernetes.WriteOptions;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>One KvCluster at a site: what its owner does to it, what befalls it, and what he sees of it.</summary>
+/// <summary>A KvCluster in a scenario, with helpers to change it, inject failures and observe it.</summary>
 internal sealed class ScenarioCluster : IAsyncDisposable
 {
     private const int Stop = 19;
@@ -38,7 +38,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         Guard = new MembershipGuard(this);
     }
 
-    /// <summary>How long anything may take that nobody measures.</summary>
+    /// <summary>The timeout for steps whose duration is not under test.</summary>
     public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(ScenarioSite.IsForeign ? 180 : 90);
 
     public ScenarioSite Site { get; }
@@ -48,22 +48,22 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     /// <summary>Connections to the members.</summary>
     public MemberChannels Channels { get; } = new(TimeProvider.System);
 
-    /// <summary>Watches over the members for as long as the cluster is here.</summary>
+    /// <summary>Checks membership invariants for the cluster's whole lifetime.</summary>
     public MembershipGuard Guard { get; }
 
-    /// <summary>What clients have to trust; null without TLS.</summary>
+    /// <summary>The clients' TLS settings; null without TLS.</summary>
     public MemberTrust? Trust { get; set; }
 
-    /// <summary>Members that were there before ours, and serve clients as these do.</summary>
+    /// <summary>External etcd members that also serve clients.</summary>
     public Func<IReadOnlyList<MemberEndpoint>> Others { get; set; } = () => [];
 
     public IReadOnlyList<V1Pod> Pods => _pods.List();
 
-    /// <summary>Asks for a cluster, and returns at once.</summary>
+    /// <summary>Creates a KvCluster without waiting for it to be ready.</summary>
     public static Task<ScenarioCluster> CreateAsync(ScenarioSite site, string word, Action<KvClusterSpec> change) =>
         CreateNamedAsync(site, site.NextName(word), change);
 
-    /// <summary>The same for who has to know its name before.</summary>
+    /// <summary>Creates a KvCluster with a name chosen by the caller.</summary>
     public static async Task<ScenarioCluster> CreateNamedAsync(
         ScenarioSite site, string name, Action<KvClusterSpec> change)
     {
@@ -100,11 +100,11 @@ internal sealed class ScenarioCluster : IAsyncDisposable
             return true;
         });
 
-    /// <summary>What a person would type.</summary>
+    /// <summary>Scales with kubectl, as a user would.</summary>
     public Task ScaleAsync(int replicas) => Site.Kubectl.RunAsync(
         "scale", $"kvc/{Name}", $"--replicas={replicas}", "--namespace", Site.Space);
 
-    /// <summary>Waits until the status says so.</summary>
+    /// <summary>Waits until the KvCluster meets a condition.</summary>
     public async Task<V1KvCluster> UntilAsync(string what, Func<V1KvCluster, bool> isSo, TimeSpan? within = null)
     {
         long start = TimeProvider.System.GetTimestamp();
@@ -120,7 +120,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until something of the pods is so.</summary>
+    /// <summary>Waits until the pods meet a condition.</summary>
     public async Task UntilPodsAsync(string what, Func<IReadOnlyList<V1Pod>, bool> isSo, TimeSpan? within = null)
     {
         long start = TimeProvider.System.GetTimestamp();
@@ -133,7 +133,8 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until all is as wanted, and no other members are there than voters, as many as wanted.</summary>
+    /// <summary>Waits until the cluster is ready, then asserts that it has the desired number of members and no
+    /// learners.</summary>
     public async Task<V1KvCluster> UntilReadyAsync(TimeSpan? within = null)
     {
         V1KvCluster ready = await UntilAsync("be ready", IsReady, within);
@@ -151,11 +152,11 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     public static bool IsTrue(V1KvCluster cluster, string condition) =>
         cluster.Status.Conditions?.Any(each => each.Type == condition && each.Status == "True") == true;
 
-    /// <summary>The voters that clients may ask, as the Service chooses them.</summary>
+    /// <summary>The voters that the client Service would select.</summary>
     public IReadOnlyList<MemberEndpoint> Serving() =>
         [.. Pods.Where(pod => IsServing(pod)).OrderBy(pod => pod.Name()).Select(EndpointOf), .. Others()];
 
-    /// <summary>Wherever a process may answer.</summary>
+    /// <summary>All members with an address, ready or not.</summary>
     public IReadOnlyList<MemberEndpoint> Running() =>
     [
         .. Pods.Where(pod => pod.Status.PodIP is { Length: > 0 }).OrderBy(pod => pod.Name()).Select(EndpointOf),
@@ -170,8 +171,8 @@ internal sealed class ScenarioCluster : IAsyncDisposable
 
     public V1Pod PodOf(string member) => Pods.First(pod => pod.Name() == member);
 
-    /// <summary>Asks one member after the other until one answers.</summary>
-    /// <param name="mayPass">Whether a failure leaves it to another to answer; every one does if not given.</param>
+    /// <summary>Tries the members in turn until one responds.</summary>
+    /// <param name="mayPass">Selects the errors to retry on another member; by default, all.</param>
     public async Task<T> AskAsync<T>(
         Func<CallInvoker, AsyncUnaryCall<T>> ask, TimeSpan within, Func<RpcException, bool>? mayPass = null)
     {
@@ -188,7 +189,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
                 catch (RpcException failure) when (
                     TimeProvider.System.GetElapsedTime(start) < within && mayPass?.Invoke(failure) != false)
                 {
-                    // Another may.
+                    // Try the next member.
                 }
             }
 
@@ -197,7 +198,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the process of a member, as a crash does.</summary>
+    /// <summary>Sends SIGKILL to a member's process.</summary>
     public Task KillAsync(string member) => SignalAsync(member, SystemCalls.Kill);
 
     public Task SuspendAsync(string member) => SignalAsync(member, Stop);
@@ -206,8 +207,8 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     public static V1ContainerStatus? NodeOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == "kv-node");
 
-    /// <summary>Takes all that is on a member's volume away while its process cannot notice, and ends the process:
-    /// when the kubelet starts it again, the volume is empty.</summary>
+    /// <summary>Suspends a member, erases its volume and kills it, so that the kubelet restarts it with an empty
+    /// volume.</summary>
     public async Task EmptyAsync(string member)
     {
         string path = await Site.VolumeOfAsync($"data-{member}");
@@ -217,7 +218,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         await KillAsync(member);
     }
 
-    /// <summary>What is there to tell why something did not come out.</summary>
+    /// <summary>Diagnostics for a failure message.</summary>
     public string Describe(V1KvCluster cluster) =>
         $"{KubernetesJson.Serialize(cluster.Status)}\n{string.Join('\n', Pods.Select(pod =>
             $"{pod.Name()}: {KubernetesJson.Serialize(pod.Status)}"))}\n{Guard.Story}\n{Site.Log}";
@@ -233,7 +234,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // That is how it ends.
+            // Expected at shutdown.
         }
 
         Channels.Dispose();

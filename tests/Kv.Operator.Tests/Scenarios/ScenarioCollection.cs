@@ -1,6 +1,6 @@
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Scenarios run one after the other and beside nothing else: some of them measure time.</summary>
+/// <summary>These scenarios run serially and never alongside other tests, because some measure time.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class ScenarioCollection : ICollectionFixture<ScenarioSite>
 {

@@ -7,8 +7,8 @@ using Kv.Testing.Linearizability;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Clients at work while a scenario runs, and in the end the judgement of what they saw: nothing that any
-/// was answered contradicts what another was, every acknowledged write is there, and all members agree.</summary>
+/// <summary>Runs clients during a scenario, then checks that their history is linearizable, that every acknowledged
+/// write exists, and that all members agree.</summary>
 internal sealed class ScenarioLoad : IAsyncDisposable
 {
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(20);
@@ -29,7 +29,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         History = new History { FirstRevision = revision };
     }
 
-    /// <summary>What all keys of this load begin with. Nobody else writes to the cluster meanwhile.</summary>
+    /// <summary>The key prefix of this load. No other client writes to the cluster meanwhile.</summary>
     public string Prefix { get; }
 
     public History History { get; }
@@ -44,7 +44,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         }
     }
 
-    /// <summary>Requests without an answer, the last ones in words.</summary>
+    /// <summary>The number of failed requests, and the last few errors.</summary>
     public string Failures
     {
         get
@@ -54,7 +54,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         }
     }
 
-    /// <summary>How requests were refused, or not answered.</summary>
+    /// <summary>The status of each failed request.</summary>
     public IReadOnlyList<(StatusCode Code, string Detail)> Refusals
     {
         get
@@ -64,8 +64,8 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         }
     }
 
-    /// <summary>Clients that ask, four of them for anything and the rest for puts alone.</summary>
-    /// <param name="putsPerSecond">What those others put together.</param>
+    /// <summary>Starts four clients with mixed requests, plus optional put-only clients.</summary>
+    /// <param name="putsPerSecond">The total rate of the put-only clients.</param>
     public static async Task<ScenarioLoad> StartAsync(ScenarioCluster cluster, int seed, int putsPerSecond = 0)
     {
         const int MixedClients = 4;
@@ -107,7 +107,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns when so many more writes were acknowledged.</summary>
+    /// <summary>Waits until this many more writes are acknowledged.</summary>
     public async Task MoreAsync(int count, TimeSpan within)
     {
         int goal = Acknowledged + count;
@@ -122,7 +122,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         }
     }
 
-    /// <summary>The longest time without an acknowledged write since then.</summary>
+    /// <summary>The longest time without an acknowledged write since the given timestamp.</summary>
     public TimeSpan LongestPauseSince(long start)
     {
         lock (_gate)
@@ -139,15 +139,15 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         }
     }
 
-    /// <summary>Acknowledged writes per second since then.</summary>
+    /// <summary>Acknowledged writes per second since the given timestamp.</summary>
     public double RateSince(long start)
     {
         lock (_gate)
             return _acknowledgedAt.Count(at => at > start) / Stopwatch.GetElapsedTime(start).TotalSeconds;
     }
 
-    /// <summary>Ends the load, and judges.</summary>
-    /// <returns>What there is to say about it.</returns>
+    /// <summary>Stops the load and verifies the history.</summary>
+    /// <returns>A summary.</returns>
     public async Task<string> MustHoldAsync()
     {
         await _stop.CancelAsync();
@@ -162,9 +162,9 @@ internal sealed class ScenarioLoad : IAsyncDisposable
             + $"{Failures}\n{_cluster.Guard.Story}";
     }
 
-    /// <summary>Compares the hashes of all who serve at the present revision, while the load goes on. One that ceases
-    /// to serve meanwhile is let off.</summary>
-    /// <returns>That revision.</returns>
+    /// <summary>Compares the hashes of all serving members at the current revision while the load continues. Skips
+    /// members that stop serving meanwhile.</summary>
+    /// <returns>The compared revision.</returns>
     public async Task<long> MustAgreeNowAsync()
     {
         long revision = await RevisionAsync(_cluster);
@@ -180,7 +180,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
             }
             catch (RpcException) when (_cluster.Serving().All(each => each.Member != member.Member))
             {
-                // It has left.
+                // The member has left.
             }
         }
 
@@ -206,7 +206,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         return now.Header.Revision;
     }
 
-    // What became of requests without an answer is told by the changes themselves, from the first on.
+    // Watch from the start of the load to learn the outcome of requests that got no response.
     private async Task<long> LookBackAsync()
     {
         long last = await RevisionAsync(_cluster);
@@ -263,7 +263,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         Assert.True(hashes.Distinct().Count() == 1, string.Join('\n', hashes));
     }
 
-    // A member that is behind does not have that revision yet.
+    // Retries, because a lagging member does not have the revision yet.
     private async Task<HashKVResponse> HashAsync(MemberEndpoint member, long revision, Func<bool> isAwaited)
     {
         long start = Stopwatch.GetTimestamp();

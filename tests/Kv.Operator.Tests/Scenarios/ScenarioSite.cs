@@ -17,10 +17,9 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Where scenarios happen: a namespace of a Kubernetes with the operator at work in it, as a process of its
-/// own with the rights that it is given when it is installed. The Kubernetes is a sandbox, with Kubernetes' own API
-/// server, controllers and scheduler if <c>KV_KUBERNETES</c> says where those are; with <c>KV_SCENARIOS_CLUSTER=1</c>
-/// it is the one that <c>KUBECONFIG</c> names.</summary>
+/// <summary>The environment for scenarios: a namespace with an operator process that has its production RBAC rules.
+/// Kubernetes is a sandbox, with the upstream control plane if <c>KV_KUBERNETES</c> is set. With
+/// <c>KV_SCENARIOS_CLUSTER=1</c>, the cluster in <c>KUBECONFIG</c> is used instead.</summary>
 public sealed class ScenarioSite : IAsyncLifetime
 {
     private const string Account = "kv-operator";
@@ -31,7 +30,7 @@ public sealed class ScenarioSite : IAsyncLifetime
     // A changed Secret reaches pods within 1 s in the sandbox and within 5 s on the real cluster.
     private static readonly string SettlingSeconds = IsForeign ? "20" : "6";
 
-    // Sites that start together on one Kubernetes would race to create the same objects.
+    // Fixtures that start together on one Kubernetes would race to create the same objects.
     private static readonly SemaphoreSlim Installing = new(1);
 
     private readonly TempDirectory _folder = new();
@@ -59,11 +58,11 @@ public sealed class ScenarioSite : IAsyncLifetime
 
     internal string Space { get; } = $"kv-scenarios-{RandomNumberGenerator.GetHexString(6, lowercase: true)}";
 
-    /// <summary>What to say when something did not come out.</summary>
+    /// <summary>Operator and sandbox logs, for failure messages.</summary>
     internal string Log => $"operator:\n{Operator.Output}\nsandbox:\n{string.Join('\n', _log.TakeLast(40))}";
 
-    /// <summary>A cluster of three members that is well, for whoever leaves it so: the one of the test before, or
-    /// another.</summary>
+    /// <summary>Returns a healthy three-member cluster, reused from the previous test if possible. The caller must
+    /// leave it healthy.</summary>
     internal async Task<ScenarioCluster> TrioAsync()
     {
         Operator.Start();
@@ -78,7 +77,7 @@ public sealed class ScenarioSite : IAsyncLifetime
         return _trio;
     }
 
-    /// <summary>Takes over a cluster of three members, so that another need not be made.</summary>
+    /// <summary>Keeps a three-member cluster for reuse by later tests.</summary>
     internal async Task GiveTrioAsync(ScenarioCluster cluster)
     {
         if (_trio is not null)
@@ -89,7 +88,7 @@ public sealed class ScenarioSite : IAsyncLifetime
     /// <summary>A name that no other cluster here has.</summary>
     internal string NextName(string word) => $"{word}-{Interlocked.Increment(ref _clusters)}";
 
-    /// <summary>A claim of its own, for whatever is to be kept.</summary>
+    /// <summary>Creates a uniquely named claim, for example for snapshots.</summary>
     internal async Task<string> NewClaimAsync(string word)
     {
         string name = NextName(word);
@@ -216,7 +215,7 @@ public sealed class ScenarioSite : IAsyncLifetime
         await Client.DeleteAsync<V1Namespace>(Space);
     }
 
-    /// <summary>The rights of the operator, and no more.</summary>
+    /// <summary>Sets up an account with exactly the operator's RBAC rules.</summary>
     private async Task<string> WriteAccountAsync(string home)
     {
         string manifest = await File.ReadAllTextAsync(Path.Combine(home, "Manifests", "operator.yaml"));

@@ -47,7 +47,7 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
         await DeleteSnapshotAsync("to-claim", () => File.Exists(file));
     }
 
-    /// <summary>By its name, as long as its object is there; by its place, which is all that is left after a disaster.
+    /// <summary>Restores by KvSnapshot name, and by S3 location for the case that the object was lost in a disaster.
     /// </summary>
     [Fact]
     public async Task A_snapshot_in_S3_begins_other_clusters_by_its_name_and_by_its_place()

@@ -6,7 +6,7 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Stores that fill up.</summary>
+/// <summary>Tests databases that reach their quota.</summary>
 [Collection(PatientCollection.Name)]
 public sealed class SpaceScenarios(ScenarioSite site, ITestOutputHelper output)
 {
@@ -16,7 +16,8 @@ public sealed class SpaceScenarios(ScenarioSite site, ITestOutputHelper output)
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>First of history, which is given up; then of live data, which is not.</summary>
+    /// <summary>First fills the database with history, which compaction frees, and then with live data, which it
+    /// cannot.</summary>
     [Fact]
     public async Task A_store_full_of_history_is_emptied_and_one_full_of_live_data_wants_a_larger_quota()
     {
@@ -54,8 +55,8 @@ public sealed class SpaceScenarios(ScenarioSite site, ITestOutputHelper output)
         cluster.Guard.MustHaveSeenNothingWrong();
     }
 
-    /// <summary>Puts until there is no room.</summary>
-    /// <returns>How many there was room for.</returns>
+    /// <summary>Puts until the quota is reached.</summary>
+    /// <returns>The number of successful puts.</returns>
     private static async Task<int> FillAsync(
         ScenarioCluster cluster, Dictionary<string, ByteString> written, Func<int, string> keyOf)
     {
@@ -83,7 +84,7 @@ public sealed class SpaceScenarios(ScenarioSite site, ITestOutputHelper output)
         }
     }
 
-    /// <returns>False if there is no room.</returns>
+    /// <returns>False if the database is full.</returns>
     private static async Task<bool> TryPutAsync(
         ScenarioCluster cluster, Dictionary<string, ByteString> written, string key, int number)
     {
@@ -114,7 +115,7 @@ public sealed class SpaceScenarios(ScenarioSite site, ITestOutputHelper output)
         }
     }
 
-    /// <summary>Asks one member after the other: one that is being shortened or restarted does not answer.</summary>
+    /// <summary>Tries the members in turn, because one may be defragmenting or restarting.</summary>
     private static Task<T> AskAsync<T>(ScenarioCluster cluster, Func<CallInvoker, AsyncUnaryCall<T>> ask) =>
         cluster.AskAsync(
             ask,

@@ -5,7 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>What a collector gets of members whose cluster is told to export.</summary>
+/// <summary>Tests the telemetry that members export when the spec enables it.</summary>
 [Collection(PatientCollection.Name)]
 public sealed class TelemetryScenarios(ScenarioSite site)
 {

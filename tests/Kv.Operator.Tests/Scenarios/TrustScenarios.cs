@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>A cluster whose clients and members speak TLS by certificates of the operator.</summary>
+/// <summary>Tests client and peer TLS with operator-issued certificates.</summary>
 [Collection(ScenarioCollection.Name)] // alone, because no request may time out
 [Kubernetes(KubernetesAttribute.Real)]
 public sealed class TrustScenarios(ScenarioSite site, ITestOutputHelper output)
@@ -48,7 +48,7 @@ public sealed class TrustScenarios(ScenarioSite site, ITestOutputHelper output)
         await following;
     }
 
-    // As a pod that mounts the Secret for clients would.
+    // Keeps reloading the client Secret, like a pod that mounts it.
     private static async Task FollowAsync(ScenarioCluster cluster, CancellationToken stop)
     {
         using var timer = new PeriodicTimer(Look);

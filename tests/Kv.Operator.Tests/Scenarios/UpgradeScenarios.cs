@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Members are taken from one version to another while clients write and read.</summary>
+/// <summary>Changes the members' version under client load.</summary>
 [Collection(ScenarioCollection.Name)]
 [Kubernetes(KubernetesAttribute.Real)]
 [TestCaseOrderer(typeof(ByLine))]
@@ -93,7 +93,7 @@ public sealed class UpgradeScenarios(ScenarioSite site, ITestOutputHelper output
 
     public ValueTask DisposeAsync() => site.ReportIfFailedAsync();
 
-    /// <summary>The snapshot was done before any of the pods that there are now was made.</summary>
+    /// <summary>Asserts that the snapshot finished before any current pod was created.</summary>
     private async Task MustHaveComeFirstAsync(ScenarioCluster cluster)
     {
         V1KvSnapshot? taken = await site.Client.GetAsync<V1KvSnapshot>(

@@ -44,7 +44,7 @@ public sealed class CronScheduleTests
         string text, string after, string first, string second) => Assert.Equal(
             [Time(first), Time(second)], Times(CronSchedule.Parse(text, "Europe/Berlin"), after, 2));
 
-    /// <summary>By real time: two clocks' changes have 24 hours' worth of runs an hour apart all the same.</summary>
+    /// <summary>An hourly schedule follows real time, so it keeps running through daylight saving changes.</summary>
     [Theory]
     [InlineData("Europe/Berlin", "2026-03-28T00:00:00Z")]
     [InlineData("America/New_York", "2026-10-31T00:00:00Z")]
@@ -57,7 +57,7 @@ public sealed class CronScheduleTests
             Assert.InRange(pair.Second - pair.First, TimeSpan.FromMinutes(30), TimeSpan.FromMinutes(90)));
     }
 
-    /// <summary>Whatever the year brings: once a day, at a time that the clock shows or has skipped.</summary>
+    /// <summary>A daily schedule runs exactly once a day all year, even if a clock change skips its time.</summary>
     [Theory]
     [InlineData("Europe/Berlin")]
     [InlineData("America/New_York")]

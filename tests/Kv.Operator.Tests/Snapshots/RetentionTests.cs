@@ -39,7 +39,7 @@ public sealed class RetentionTests
                 expired, each => SnapshotReport.IsGood(each) && each.Status.CompletedAt >= (Now - span).UtcDateTime);
         }
 
-        // And what no rule wants goes.
+        // Snapshots that no rule keeps must expire.
         if (rules is not { KeepLast: null, KeepFor: null })
         {
             DateTime oldest = (Now - (SpanText.Parse(rules.KeepFor) ?? TimeSpan.Zero)).UtcDateTime;

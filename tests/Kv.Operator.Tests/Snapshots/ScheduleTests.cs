@@ -65,7 +65,7 @@ public sealed class ScheduleTests
         Assert.Equal(("False", "TooOld"), BackupReady(world));
     }
 
-    /// <summary>The place of a snapshot cannot be changed, and that of the schedule can.</summary>
+    /// <summary>A snapshot's destination is immutable, but the schedule's can change.</summary>
     [Fact]
     public async Task One_that_waits_at_a_wrong_place_is_made_anew_when_that_is_corrected()
     {
@@ -118,8 +118,8 @@ public sealed class ScheduleTests
         Assert.Equal(("True", "Recent"), BackupReady(world));
     }
 
-    /// <summary>What was deleted by mistake is often noticed a day later, and then the oldest snapshot is the one.
-    /// </summary>
+    /// <summary>An accidental deletion is often noticed late, so a restore may need the oldest snapshot, which expires
+    /// next.</summary>
     [Theory]
     [InlineData("by name")]
     [InlineData("by place")]
@@ -185,7 +185,7 @@ public sealed class ScheduleTests
         Assert.Single(world.Kept);
         Assert.Single(world.Snapshots, SnapshotReport.IsGood);
         Assert.Equal(3, world.Snapshots.Count(each =>
-            each.Status.Phase == "Failed" && each.DeletionTimestamp() is null)); // the Jobs that delete fail as well
+            each.Status.Phase == "Failed" && each.DeletionTimestamp() is null)); // the delete Jobs fail too
         Assert.Equal(("False", "TooOld"), BackupReady(world));
     }
 

@@ -8,8 +8,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
-/// <summary>The two reconcilers of snapshots with a world of Jobs, pods and what is kept at the place, in one thread;
-/// when the operator dies, another takes its place and knows nothing.</summary>
+/// <summary>Runs the snapshot and schedule reconcilers against simulated Jobs, pods and storage in one thread. A
+/// crashed operator is replaced by a new one with no in-memory state.</summary>
 internal sealed class SnapshotHarness : IDisposable
 {
     private SnapshotReconciler _snapshots;
@@ -51,13 +51,13 @@ internal sealed class SnapshotHarness : IDisposable
 
     public int Deaths { get; private set; }
 
-    /// <summary>What stands at the place: whose, by its URL.</summary>
+    /// <summary>The stored files: maps each URL to its owner.</summary>
     public Dictionary<string, string> Kept { get; } = [];
 
-    /// <summary>All that was ever put there.</summary>
+    /// <summary>Every file ever written.</summary>
     public List<string> Written { get; } = [];
 
-    /// <summary>Whether Jobs come to their end.</summary>
+    /// <summary>If set, Jobs fail.</summary>
     public bool DoJobsFail { get; set; }
 
     /// <summary>If set, another snapshot's file at the location fails the Job, as in kv-node, instead of the test.
@@ -86,7 +86,7 @@ internal sealed class SnapshotHarness : IDisposable
         Metadata = new V1ObjectMeta { Name = "backups", NamespaceProperty = "default" },
     });
 
-    /// <summary>What <see cref="ToS3"/> is reached with.</summary>
+    /// <summary>Adds the credentials for <see cref="ToS3"/>.</summary>
     public void AddSecret() => Api.Add(new V1Secret
     {
         Metadata = new V1ObjectMeta { Name = "access", NamespaceProperty = "default" },
@@ -106,7 +106,7 @@ internal sealed class SnapshotHarness : IDisposable
         (_snapshots, _schedules) = Reconcilers();
     }
 
-    /// <summary>Passes of the operator and turns of the world.</summary>
+    /// <summary>Runs several rounds of reconciles and simulation ticks.</summary>
     public async Task StepAsync(int count = 12)
     {
         for (int step = 0; step < count; step++)
@@ -121,7 +121,7 @@ internal sealed class SnapshotHarness : IDisposable
         }
     }
 
-    /// <summary>Deletes as its owner does.</summary>
+    /// <summary>Deletes a KvSnapshot as a user would.</summary>
     public void Delete(string name)
     {
         if (Snapshots.Single(each => each.Name() == name).Metadata.Finalizers is { Count: > 0 })
@@ -145,7 +145,7 @@ internal sealed class SnapshotHarness : IDisposable
         }
         catch (Exception refused) when (refused is KubernetesException or HttpRequestException or TimeoutException)
         {
-            // The work queue comes back to it.
+            // The work queue would retry.
         }
     }
 

@@ -134,7 +134,7 @@ public sealed class SnapshotReconcilerTests
         Assert.Single(world.Kept);
     }
 
-    /// <summary>With a namespace all that is in it goes, in any order: often the Secret before the snapshot.</summary>
+    /// <summary>Deleting a namespace deletes its objects in any order, often the Secret before the snapshot.</summary>
     [Fact]
     public async Task In_a_namespace_that_ends_nothing_is_held_whatever_is_gone_already()
     {
@@ -157,7 +157,7 @@ public sealed class SnapshotReconcilerTests
         Assert.Empty(world.Snapshots);
     }
 
-    /// <summary>The image that is asked for may be one that does not run: that is what the snapshot is for.</summary>
+    /// <summary>The requested image may be broken, which is the reason for taking the snapshot.</summary>
     [Fact]
     public async Task Jobs_run_the_image_that_all_members_have_run()
     {
@@ -180,7 +180,7 @@ public sealed class SnapshotReconcilerTests
 
     private static string? ImageOf(V1Job job) => job.Spec.Template.Spec!.Containers![0].Image;
 
-    /// <summary>Between any two effects, from the making of the object to its end.</summary>
+    /// <summary>Injects the fault at every write, from the KvSnapshot's creation to its deletion.</summary>
     [Theory]
     [InlineData(Blow.DiesBefore)]
     [InlineData(Blow.DiesAfter)]

@@ -8,8 +8,8 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Tests.Snapshots;
 
-/// <summary>What becomes of the snapshots that are taken before upgrades: the retention of the schedule holds for them
-/// as for a kind of their own.</summary>
+/// <summary>The schedule's retention policy also applies to pre-upgrade snapshots, which are counted separately.
+/// </summary>
 public sealed class UpgradeRetentionTests
 {
     [Fact]
@@ -26,8 +26,7 @@ public sealed class UpgradeRetentionTests
         Assert.Equal(3, world.Events.Count(each => each.StartsWith("SnapshotExpired ", StringComparison.Ordinal)));
     }
 
-    /// <summary>Neither kind counts for the other: nobody loses the nightly ones to upgrades, or the last upgrade's to
-    /// the nightly ones.</summary>
+    /// <summary>Pre-upgrade snapshots must not displace nightly ones, or the reverse.</summary>
     [Fact]
     public async Task Those_of_the_schedule_and_those_of_upgrades_are_counted_apart()
     {
@@ -87,7 +86,7 @@ public sealed class UpgradeRetentionTests
         Assert.Equal(["before-1", "before-2", "before-4", "one"], NamesOf(world));
     }
 
-    /// <summary>A recovery that reads an old one, for the newer ones are of no use, is not robbed of it.</summary>
+    /// <summary>A recovery may need an old snapshot because the newer ones are unusable.</summary>
     [Fact]
     public async Task What_a_recovery_reads_stays_until_that_is_over()
     {
@@ -133,7 +132,7 @@ public sealed class UpgradeRetentionTests
         return world;
     }
 
-    /// <summary>Asks for a snapshot as an upgrade does, and lets it come to its end.</summary>
+    /// <summary>Requests a pre-upgrade snapshot and runs it to completion.</summary>
     private static async Task TakeAsync(SnapshotHarness world, int upgrade, string uid = "u-1")
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"before-{upgrade}");

@@ -132,8 +132,7 @@ public sealed class TrustTests : IDisposable
         Assert.Equal(first.Authorities, late.Authorities);
     }
 
-    /// <summary>At each moment, whoever has the files of the step before trusts whoever has those of the step after,
-    /// and the reverse.</summary>
+    /// <summary>Members with certificates from consecutive rotation steps must always trust each other.</summary>
     [Fact]
     public async Task A_change_of_authority_never_parts_two_members()
     {
@@ -155,7 +154,7 @@ public sealed class TrustTests : IDisposable
 
         Assert.False(IsTrusted(before!.Authorities, first.Certificate));
         Assert.Equal(4, seen.Count); // A, AB, BA, B
-        Assert.Equal(before, await PrepareAsync(layout)); // and asked once is done once
+        Assert.Equal(before, await PrepareAsync(layout)); // one request causes only one rotation
     }
 
     [Theory]
@@ -227,7 +226,8 @@ public sealed class TrustTests : IDisposable
         Assert.Contains("ca.crt", partial.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Whoever issues them: one that is not renewed is told of by an alert.</summary>
+    /// <summary>The expiry is reported for every issuer, so that an alert fires if a certificate is not renewed.
+    /// </summary>
     [Fact]
     public async Task The_end_that_is_told_is_that_of_the_certificate_that_ends_first()
     {

@@ -16,8 +16,8 @@ using Microsoft.Extensions.Hosting;
 
 namespace Kv.Sandbox.ApiServer;
 
-/// <summary>A Kubernetes API server in this process whose store is a node of ours. For trying out and for tests: it
-/// has the behaviour that clients and operators depend on, not the strength that a cluster needs.</summary>
+/// <summary>An in-process Kubernetes API server backed by kv-node, for evaluation and tests. It has the behaviour that
+/// clients and operators rely on, but is not production-grade.</summary>
 internal sealed class EmbeddedApiServer : IApiServer
 {
     private static readonly string[] FirstNamespaces = ["default", "kube-system", "kube-public", "kube-node-lease"];
@@ -45,7 +45,7 @@ internal sealed class EmbeddedApiServer : IApiServer
 
     public Uri Url { get; }
 
-    /// <summary>The authority that clients have to trust.</summary>
+    /// <summary>The CA certificate that clients must trust.</summary>
     public string AuthorityPem => _certificate.AuthorityPem;
 
     public Uri Store => _node.Url;
@@ -53,10 +53,10 @@ internal sealed class EmbeddedApiServer : IApiServer
     /// <summary>The process that stores the objects.</summary>
     public int NodeProcessId => _node.ProcessId;
 
-    /// <summary>What the server is made of, for tests that break something in it.</summary>
+    /// <summary>The server's components, for tests that inject faults.</summary>
     internal ServerParts Parts { get; }
 
-    /// <summary>Starts a server with its data in a directory, which may hold those of an earlier one.</summary>
+    /// <summary>Starts a server. The data directory may contain data from an earlier run.</summary>
     public static async Task<EmbeddedApiServer> StartAsync(ApiServerOptions options, CancellationToken cancelled)
     {
         StoreNode node = await StoreNode.StartAsync(options.DataDirectory, options.Address, cancelled);
@@ -96,7 +96,7 @@ internal sealed class EmbeddedApiServer : IApiServer
     {
         using (var atOnce = new CancellationTokenSource())
         {
-            // Watches never end of themselves; nobody is left to wait for.
+            // Skip the graceful shutdown, because open watches would never finish.
             await atOnce.CancelAsync();
             await _web.StopAsync(atOnce.Token);
         }
@@ -112,7 +112,7 @@ internal sealed class EmbeddedApiServer : IApiServer
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
 
-        // The process belongs to whoever embeds the server: signals are its business.
+        // Leave signal handling to the host process.
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
@@ -146,7 +146,7 @@ internal sealed class EmbeddedApiServer : IApiServer
             }
             catch (RefusedException fault) when (fault.Code == 409)
             {
-                // It is there from an earlier run.
+                // It exists from an earlier run.
             }
         }
     }

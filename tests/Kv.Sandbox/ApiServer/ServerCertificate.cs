@@ -4,8 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Sandbox.ApiServer;
 
-/// <summary>The certificate of an API server, with the authority that vouches for it: both made anew for each
-/// sandbox.</summary>
+/// <summary>The API server's certificate and its CA, generated for each sandbox.</summary>
 internal sealed class ServerCertificate : IDisposable
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromDays(365);
@@ -18,7 +17,7 @@ internal sealed class ServerCertificate : IDisposable
 
     public X509Certificate2 Certificate { get; }
 
-    /// <summary>What clients have to trust.</summary>
+    /// <summary>The CA certificate that clients must trust.</summary>
     public string AuthorityPem { get; }
 
     public static ServerCertificate Create(IPAddress address)

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Kv.Sandbox.ApiServer;
 
-/// <summary>Leaves signals to whoever embeds a server: the process is theirs.</summary>
+/// <summary>A host lifetime that leaves signal handling to the embedding process.</summary>
 internal sealed class SilentLifetime : IHostLifetime
 {
     public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -3,8 +3,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Client;
 
-/// <summary>The API server refuses a request.</summary>
-/// <param name="status">What it says.</param>
+/// <summary>The API server rejected a request.</summary>
+/// <param name="status">The Status in the response.</param>
 internal sealed class ApiFaultException(int code, JsonObject status)
     : Exception($"{code} {status.Text("reason")}: {status.Text("message")}")
 {

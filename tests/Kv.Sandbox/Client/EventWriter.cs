@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Client;
 
-/// <summary>Tells what happened to an object, as an Event; a repetition counts up the one before.</summary>
+/// <summary>Writes Kubernetes events. A repeated event increments the existing one's count.</summary>
 internal sealed class EventWriter(SandboxClient client, string component)
 {
     private const int RememberedMax = 1000;
@@ -64,7 +64,7 @@ internal sealed class EventWriter(SandboxClient client, string component)
         }
         catch (Exception fault) when (fault is ApiFaultException or HttpRequestException)
         {
-            // Events are for readers; nothing depends on them.
+            // Events are informational, so a failure is ignored.
         }
     }
 }

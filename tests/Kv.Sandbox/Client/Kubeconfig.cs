@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Sandbox.Client;
 
-/// <summary>The file by which kubectl and others find a server.</summary>
+/// <summary>Writes kubeconfig files.</summary>
 internal static class Kubeconfig
 {
     public static void Write(string path, Uri server, string authorityPem, string token, string space = "default")
@@ -39,7 +39,7 @@ internal static class Kubeconfig
             ["current-context"] = "kv-sandbox",
         };
 
-        // It holds a token: nobody else may read it. JSON is YAML, too.
+        // The file holds a token, so only its owner may read it. It is written as JSON, which is valid YAML.
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;

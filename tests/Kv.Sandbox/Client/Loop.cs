@@ -3,17 +3,17 @@ using System.Threading.Channels;
 
 namespace Kv.Sandbox.Client;
 
-/// <summary>Work that is done again whenever something changed, and now and then in any case. Changes that come while
-/// it is being done lead to one more round, however many they are.</summary>
+/// <summary>A control loop that runs periodically and after changes. Any number of changes during a round trigger one
+/// more round.</summary>
 internal sealed class Loop(string name, TimeSpan interval, Func<CancellationToken, Task> round, Action<string> log)
 {
-    /// <summary>Whether any change of what is mirrored asks for a round.</summary>
+    /// <summary>Whether a change to any cached object triggers a round.</summary>
     public bool IsWokenByChanges { get; init; }
 
     private readonly Channel<bool> _wishes = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    /// <summary>Asks for a round.</summary>
+    /// <summary>Requests a round.</summary>
     public void Wake() => _wishes.Writer.TryWrite(true);
 
     [SuppressMessage("Design", "CA1031",
@@ -43,7 +43,7 @@ internal sealed class Loop(string name, TimeSpan interval, Func<CancellationToke
                 }
                 catch (ApiFaultException fault) when (fault.Code is 404 or 409)
                 {
-                    Wake(); // somebody else was faster: look again
+                    Wake(); // a concurrent change: retry
                 }
                 catch (Exception fault) when (!stop.IsCancellationRequested)
                 {
@@ -53,7 +53,7 @@ internal sealed class Loop(string name, TimeSpan interval, Func<CancellationToke
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // Its owner stops it.
+            // Stopped.
         }
     }
 }

@@ -4,9 +4,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Client;
 
-/// <summary>A copy of all objects at a path, kept up to date by a list and a watch; who is interested is told after
-/// each change. The copy may be behind, so that decisions taken from it are checked by the versions that writes
-/// carry.</summary>
+/// <summary>Caches all objects at a path with a list and a watch, and invokes a callback after each change. The cache
+/// may be stale, so writes based on it carry resource versions.</summary>
 internal sealed class Mirror(SandboxClient client, string path, Action onChange)
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
@@ -14,15 +13,15 @@ internal sealed class Mirror(SandboxClient client, string path, Action onChange)
     private readonly ConcurrentDictionary<string, JsonObject> _objects = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _listed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>All objects. They belong to the mirror: who changes one copies it before.</summary>
+    /// <summary>The cached objects. Copy one before modifying it.</summary>
     public IEnumerable<JsonObject> All => _objects.Values;
 
-    /// <summary>Done once there has been a first list.</summary>
+    /// <summary>Completes after the first list.</summary>
     public Task Listed => _listed.Task;
 
     public JsonObject? Find(string space, string name) => _objects.GetValueOrDefault($"{space}/{name}");
 
-    /// <summary>Keeps up until it is stopped.</summary>
+    /// <summary>Lists and watches until stopped.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
@@ -39,7 +38,7 @@ internal sealed class Mirror(SandboxClient client, string path, Action onChange)
             }
             catch (Exception fault) when (IsPassing(fault))
             {
-                // The server is away, or the version too old: the next list makes up for it.
+                // The server is unavailable or the version has expired; list again.
                 await Kubelet.Pause.ForAsync(RetryPause, CancellationToken.None);
             }
         }
@@ -55,7 +54,7 @@ internal sealed class Mirror(SandboxClient client, string path, Action onChange)
         HashSet<string> present = new(StringComparer.Ordinal);
         foreach (JsonObject item in list.Items("items"))
         {
-            // A list of a real server leaves out what all have in common.
+            // A real server omits kind and apiVersion from list items.
             item.Default("kind", kind);
             item.Default("apiVersion", list["apiVersion"]?.DeepClone());
             present.Add(item.KeyOf());

@@ -3,10 +3,11 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Client;
 
-/// <summary>Where objects are served.</summary>
+/// <summary>Builds API paths.</summary>
 internal static class ObjectPath
 {
-    /// <summary>Of a kind in one namespace, or, without one, of all or of a kind that has none.</summary>
+    /// <summary>The path of a collection or object. Omit the namespace for all namespaces or a cluster-scoped kind.
+    /// </summary>
     public static string Of(string apiVersion, string plural, string space = "", string name = "")
     {
         string root = apiVersion.Contains('/', StringComparison.Ordinal) ? $"/apis/{apiVersion}" : $"/api/{apiVersion}";
@@ -16,7 +17,7 @@ internal static class ObjectPath
 
     public static string Core(string plural, string space = "", string name = "") => Of("v1", plural, space, name);
 
-    /// <summary>Of an object whose plural is known.</summary>
+    /// <summary>The path of the given object.</summary>
     public static string To(this JsonObject value, string apiVersion, string plural) =>
         Of(apiVersion, plural, value.Text("metadata", "namespace") ?? "", value.Text("metadata", "name") ?? "");
 

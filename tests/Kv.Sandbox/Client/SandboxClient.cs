@@ -8,13 +8,13 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Client;
 
-/// <summary>A client of any Kubernetes API server that knows nothing of kinds: paths and JSON. What the sandbox runs
-/// beside its API server goes through it.</summary>
+/// <summary>An untyped Kubernetes client that works with paths and JSON. The sandbox's kubelet and controllers use it.
+/// </summary>
 internal sealed class SandboxClient : IDisposable
 {
     private readonly HttpClient _http;
 
-    /// <param name="authorityPem">The only authority that is trusted.</param>
+    /// <param name="authorityPem">The only trusted CA.</param>
     public SandboxClient(Uri server, string authorityPem, string token)
     {
         var authority = X509Certificate2.CreateFromPem(authorityPem);
@@ -35,8 +35,8 @@ internal sealed class SandboxClient : IDisposable
         _http.DefaultRequestHeaders.UserAgent.ParseAdd("kv-sandbox/1.0");
     }
 
-    /// <summary>Null if it is not there.</summary>
-    /// <exception cref="ApiFaultException">The server refuses.</exception>
+    /// <summary>Returns null if the object does not exist.</summary>
+    /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public async Task<JsonObject?> FindAsync(string path, CancellationToken cancelled = default)
     {
         try
@@ -49,29 +49,29 @@ internal sealed class SandboxClient : IDisposable
         }
     }
 
-    /// <exception cref="ApiFaultException">The server refuses.</exception>
+    /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public Task<JsonObject> GetAsync(string path, CancellationToken cancelled = default) =>
         SendAsync(HttpMethod.Get, path, body: null, cancelled: cancelled);
 
-    /// <exception cref="ApiFaultException">The server refuses.</exception>
+    /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public Task<JsonObject> CreateAsync(string path, JsonObject value, CancellationToken cancelled = default) =>
         SendAsync(HttpMethod.Post, path, value, cancelled: cancelled);
 
-    /// <exception cref="ApiFaultException">The server refuses.</exception>
+    /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public Task<JsonObject> ReplaceAsync(string path, JsonObject value, CancellationToken cancelled = default) =>
         SendAsync(HttpMethod.Put, path, value, cancelled: cancelled);
 
-    /// <summary>Merges fields into an object.</summary>
-    /// <exception cref="ApiFaultException">The server refuses.</exception>
+    /// <summary>Sends a merge patch.</summary>
+    /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public Task<JsonObject> MergeAsync(string path, JsonNode patch, CancellationToken cancelled = default) =>
         SendAsync(HttpMethod.Patch, path, patch, "application/merge-patch+json", cancelled);
 
-    /// <exception cref="ApiFaultException">The server refuses.</exception>
+    /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public Task<JsonObject> DeleteAsync(
         string path, JsonObject? options = null, CancellationToken cancelled = default) =>
         SendAsync(HttpMethod.Delete, path, options, cancelled: cancelled);
 
-    /// <exception cref="ApiFaultException">The server refuses.</exception>
+    /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public async Task<JsonObject> SendAsync(
         HttpMethod method,
         string path,
@@ -93,15 +93,15 @@ internal sealed class SandboxClient : IDisposable
         throw ToFault((int)answer.StatusCode, bytes);
     }
 
-    /// <summary>Any answer, whatever its code and form.</summary>
+    /// <summary>Returns the response body, regardless of status and content type.</summary>
     public async Task<string> GetTextAsync(string path, CancellationToken cancelled = default)
     {
         using HttpResponseMessage answer = await _http.GetAsync(new Uri(path, UriKind.Relative), cancelled);
         return await answer.Content.ReadAsStringAsync(cancelled);
     }
 
-    /// <summary>The lines of a watch, until it ends.</summary>
-    /// <exception cref="ApiFaultException">The server refuses.</exception>
+    /// <summary>Streams watch events until the watch ends.</summary>
+    /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public async IAsyncEnumerable<JsonObject> WatchAsync(
         string path, [EnumeratorCancellation] CancellationToken cancelled)
     {

@@ -4,12 +4,12 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Cluster;
 
-/// <summary>Applies manifests: server-side, one object after the other. Kinds are looked up where the server lists
-/// them, so that a manifest may define a kind and use it.</summary>
+/// <summary>Applies a manifest's objects in order, with server-side apply. Kinds are resolved through discovery, so a
+/// manifest can define a CRD and then use it.</summary>
 internal sealed class Applier(SandboxClient client, string manager)
 {
-    /// <exception cref="ApiFaultException">The server refuses an object.</exception>
-    /// <exception cref="System.Text.Json.JsonException">It is no manifest.</exception>
+    /// <exception cref="ApiFaultException">The server rejected an object.</exception>
+    /// <exception cref="System.Text.Json.JsonException">The manifest is malformed.</exception>
     public async Task<IReadOnlyList<JsonObject>> ApplyAsync(string manifest, CancellationToken cancelled)
     {
         List<JsonObject> applied = [];

@@ -4,8 +4,8 @@ using Kv.Sandbox.Loops;
 
 namespace Kv.Sandbox.Cluster;
 
-/// <summary>What runs beside an API server: mirrors of what is there, loops that act on it, and the kubelet. All of it
-/// is clients, so that it could as well work against another server.</summary>
+/// <summary>Runs the sandbox's caches, controllers and kubelet. They are ordinary API clients, so they also work with
+/// another API server.</summary>
 internal sealed class ClusterParts : IAsyncDisposable
 {
     private static readonly TimeSpan Often = TimeSpan.FromSeconds(1);
@@ -58,7 +58,7 @@ internal sealed class ClusterParts : IAsyncDisposable
         Add("proxy", Often, _ => _proxy.RunRoundAsync(), options);
         Add("volumes", Often, provisioner.RunRoundAsync, options);
         if (!isAlone)
-            return; // the rest is the work of Kubernetes' own controllers
+            return; // the upstream controllers do the rest
         var scheduler = new SchedulerLoop(client, pods, nodes, claims, volumes, classes, events);
         var keeper = new AccountLoop(client, spaces, accounts, settings, authorityPem);
         Add("scheduler", Often, scheduler.RunRoundAsync, options);
@@ -70,7 +70,7 @@ internal sealed class ClusterParts : IAsyncDisposable
         Add("accounts", Often, keeper.RunRoundAsync, options);
     }
 
-    /// <summary>Where the kubelet works.</summary>
+    /// <summary>The kubelet's working directory.</summary>
     public string Directory { get; }
 
     public async Task StartAsync(CancellationToken cancelled)
@@ -108,7 +108,7 @@ internal sealed class ClusterParts : IAsyncDisposable
         _loops.Add(loop);
     }
 
-    // A round costs little, and a change of one kind concerns nearly all loops.
+    // Wake every loop, because rounds are cheap and most changes affect nearly all loops.
     private void WakeAll()
     {
         foreach (Loop loop in _loops.Where(loop => loop.IsWokenByChanges))

@@ -2,8 +2,8 @@ using System.Net.Sockets;
 
 namespace Kv.Sandbox.Cluster;
 
-/// <summary>A network of this machine, 127.N.0.0, that no other sandbox has: whoever has it holds a socket of a name
-/// that there can be only once, and that the system takes back when its process ends, however it does.</summary>
+/// <summary>Reserves a 127.N.0.0/16 network for one sandbox. The lock is a uniquely named Unix socket, which the OS
+/// releases when the process exits, even after a crash.</summary>
 internal sealed class NetworkClaim : IDisposable
 {
     private const int First = 20;
@@ -17,7 +17,7 @@ internal sealed class NetworkClaim : IDisposable
         Network = network;
     }
 
-    /// <summary>The second number of its addresses.</summary>
+    /// <summary>The second octet of the network's addresses.</summary>
     public byte Network { get; }
 
     /// <exception cref="IOException">There are too many sandboxes on this machine.</exception>
@@ -34,7 +34,7 @@ internal sealed class NetworkClaim : IDisposable
             }
             catch (SocketException)
             {
-                socket.Dispose(); // somebody has it
+                socket.Dispose(); // already taken
             }
         }
 

@@ -8,8 +8,8 @@ using Kv.Sandbox.Kubelet;
 
 namespace Kv.Sandbox.Cluster;
 
-/// <summary>A whole small cluster in one process: API server, kubelet and the controllers that pods, volumes and
-/// services need. For trying out and for tests, not for production.</summary>
+/// <summary>A small Kubernetes cluster in one process: API server, kubelet, and controllers for pods, volumes and
+/// Services. For evaluation and tests, not for production.</summary>
 internal sealed class SandboxCluster : IAsyncDisposable
 {
     private readonly NetworkClaim _network;
@@ -30,17 +30,17 @@ internal sealed class SandboxCluster : IAsyncDisposable
 
     public string AuthorityPem => _server.AuthorityPem;
 
-    /// <summary>The API server, for tests that break something in it.</summary>
-    /// <exception cref="InvalidCastException">It is Kubernetes' own.</exception>
+    /// <summary>The embedded API server, for tests that inject faults.</summary>
+    /// <exception cref="InvalidCastException">The sandbox uses the upstream kube-apiserver.</exception>
     internal EmbeddedApiServer Server => (EmbeddedApiServer)_server;
 
-    /// <summary>A client that may do anything.</summary>
+    /// <summary>An administrator client.</summary>
     public SandboxClient Client { get; }
 
     /// <summary>The kubeconfig of the administrator.</summary>
     public string KubeconfigPath { get; }
 
-    /// <summary>The hosts file that programs of the sandbox see in the place of the machine's.</summary>
+    /// <summary>The file that sandbox processes see as /etc/hosts.</summary>
     public string HostsPath => Path.Combine(_parts.Directory, HostsFile.FileName);
 
     /// <exception cref="IOException">There are too many sandboxes on this machine.</exception>

@@ -4,18 +4,17 @@ using Kv.Sandbox.Kubelet;
 
 namespace Kv.Sandbox.Cluster;
 
-/// <summary>How to make a sandbox.</summary>
+/// <summary>Settings of a sandbox.</summary>
 internal sealed record SandboxOptions
 {
-    /// <summary>Where everything is kept; gone with the sandbox.</summary>
+    /// <summary>Holds all state, and is deleted with the sandbox.</summary>
     public required string Directory { get; init; }
 
-    /// <summary>Where Kubernetes' own programs are, to be used in the place of the API server and the controllers that
-    /// are part of the sandbox. The process has to be in a network of its own then, where 10/8 is this machine: see
-    /// <c>tests/tools/in-network.sh</c>.</summary>
+    /// <summary>The folder with upstream Kubernetes binaries to use instead of the embedded API server and controllers.
+    /// Requires a network namespace in which 10/8 is local; see <c>tests/tools/in-network.sh</c>.</summary>
     public string? KubernetesPrograms { get; init; }
 
-    /// <summary>All addresses of this sandbox. It is claimed when the sandbox starts.</summary>
+    /// <summary>The sandbox's address range, reserved at startup.</summary>
     public SandboxNetwork Network { get; init; }
 
     public IReadOnlyList<(string Name, string Zone)> Nodes { get; init; } =

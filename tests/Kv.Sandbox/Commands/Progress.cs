@@ -7,7 +7,7 @@ using Spectre.Console;
 
 namespace Kv.Sandbox.Commands;
 
-/// <summary>Shows what happens while clusters come up, and what there is when they have.</summary>
+/// <summary>Prints progress while clusters start, and a summary when they are ready.</summary>
 internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Stopwatch begun)
 {
     private const string Version = "kvoperator.io/v1";
@@ -18,8 +18,8 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
 
     private readonly HashSet<string> _shown = new(StringComparer.Ordinal);
 
-    /// <summary>Prints events as they come, until all clusters are ready.</summary>
-    /// <exception cref="TimeoutException">They are not in time; the message says how they are.</exception>
+    /// <summary>Prints events until all clusters are ready.</summary>
+    /// <exception cref="TimeoutException">They were not ready in time; the message gives their state.</exception>
     public async Task UntilReadyAsync(IReadOnlyList<JsonObject> applied, TimeSpan patience, CancellationToken stop)
     {
         using var timer = new PeriodicTimer(Interval);
@@ -43,7 +43,7 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
         }
     }
 
-    /// <summary>Prints the members of each cluster, and lines to go on with.</summary>
+    /// <summary>Prints each cluster's members and suggested commands.</summary>
     public async Task ShowAsync(IReadOnlyList<JsonObject> applied, SandboxFolder folder, CancellationToken stop)
     {
         console.WriteLine();
@@ -105,8 +105,8 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
         }
     }
 
-    /// <summary>Writes what a client needs to speak to a cluster with TLS into files.</summary>
-    /// <returns>The flags of etcdctl that name them; empty without TLS.</returns>
+    /// <summary>Writes a cluster's client TLS files.</summary>
+    /// <returns>The matching etcdctl flags; empty without TLS.</returns>
     private async Task<string> WriteCertificatesAsync(JsonObject each, SandboxFolder folder, CancellationToken stop)
     {
         if (each.Map("spec", "tls", "client") is not { } tls)

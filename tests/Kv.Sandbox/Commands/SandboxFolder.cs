@@ -3,9 +3,8 @@ using Kv.Sandbox.Kubelet;
 
 namespace Kv.Sandbox.Commands;
 
-/// <summary>The folder of a sandbox, and how to find out whether one runs in it and to end all of it. Processes are
-/// known by a variable that each of them was started with, so that even those of a sandbox that was killed are
-/// found.</summary>
+/// <summary>Manages a sandbox's folder and finds and stops its processes. Each process carries a marker environment
+/// variable, so even orphans of a killed sandbox are found.</summary>
 internal sealed class SandboxFolder(string path)
 {
     private const string Mark = "KV_SANDBOX";
@@ -16,10 +15,10 @@ internal sealed class SandboxFolder(string path)
 
     public string Kubeconfig => System.IO.Path.Combine(Path, "kubeconfig");
 
-    /// <summary>What a sandbox in the background prints.</summary>
+    /// <summary>The log file of a detached sandbox.</summary>
     public string Output => System.IO.Path.Combine(Path, "output.log");
 
-    /// <summary>The process of the sandbox itself; null if none runs.</summary>
+    /// <summary>The ID of the sandbox's main process; null if it is not running.</summary>
     public int? Owner =>
         File.Exists(OwnerFile)
         && int.TryParse(File.ReadAllText(OwnerFile), CultureInfo.InvariantCulture, out int id)
@@ -27,14 +26,14 @@ internal sealed class SandboxFolder(string path)
             ? id
             : null;
 
-    /// <summary>Whether the folder holds something that is no sandbox's, and so is not to be touched.</summary>
+    /// <summary>Whether the path holds files that are not from a sandbox and must not be touched.</summary>
     public bool IsForeign => File.Exists(Path)
         || (Directory.Exists(Path) && !File.Exists(OwnerFile) && Directory.EnumerateFileSystemEntries(Path).Any());
 
     private string OwnerFile => System.IO.Path.Combine(Path, "pid");
 
-    /// <summary>Makes the folder anew for a process, without what an earlier sandbox left that was killed.</summary>
-    /// <exception cref="IOException">There is something in it that is no sandbox's.</exception>
+    /// <summary>Recreates the folder, after cleaning up any earlier sandbox that was killed.</summary>
+    /// <exception cref="IOException">The folder holds files that are not from a sandbox.</exception>
     public async Task BeginAsync()
     {
         if (IsForeign)
@@ -44,11 +43,11 @@ internal sealed class SandboxFolder(string path)
         Own(Environment.ProcessId);
     }
 
-    /// <summary>Writes down which process the sandbox is.</summary>
+    /// <summary>Records the ID of the sandbox's main process.</summary>
     public void Own(int processId) => File.WriteAllText(OwnerFile, $"{processId}");
 
-    /// <summary>Ends all processes of the sandbox: first its own, which ends the others, then what is left.</summary>
-    /// <returns>Whether there was any.</returns>
+    /// <summary>Stops the main process, which stops the others, and then any that remain.</summary>
+    /// <returns>Whether there was a sandbox.</returns>
     public async Task<bool> EndAsync()
     {
         bool hasAny = Marked().Count > 0 || File.Exists(OwnerFile);
@@ -71,7 +70,7 @@ internal sealed class SandboxFolder(string path)
             Directory.Delete(Path, recursive: true);
     }
 
-    /// <summary>All processes that were started for the sandbox, this one excepted.</summary>
+    /// <summary>All of the sandbox's processes except the current one.</summary>
     private List<int> Marked()
     {
         List<int> found = [];
@@ -89,7 +88,7 @@ internal sealed class SandboxFolder(string path)
             }
             catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
             {
-                // It has ended, or is somebody else's.
+                // The process has exited or belongs to another user.
             }
         }
 

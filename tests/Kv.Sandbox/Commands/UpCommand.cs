@@ -12,7 +12,7 @@ using Spectre.Console;
 
 namespace Kv.Sandbox.Commands;
 
-/// <summary><c>up</c>: makes a sandbox, with the operator and the clusters of a manifest in it.</summary>
+/// <summary>The <c>up</c> command: starts a sandbox with the operator and a manifest's clusters.</summary>
 internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
 {
     private const string ReadyFile = "ready";
@@ -20,14 +20,14 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
 
     private static readonly string Home = AppContext.BaseDirectory;
 
-    /// <summary>Which clusters to make; the demo if there is none.</summary>
+    /// <summary>The manifest to apply; null for the demo.</summary>
     public string? Manifest { get; init; }
 
     public required string OperatorProgram { get; init; }
 
     public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(3);
 
-    /// <summary>Whether this is the process in the background of another one's <c>up</c>.</summary>
+    /// <summary>Whether this is the background process started by <c>up --detach</c>.</summary>
     public bool IsBackground { get; init; }
 
     /// <summary>Runs until it is interrupted.</summary>
@@ -36,7 +36,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         if (folder.Owner is { } owner && !IsBackground && !IsMarked)
             return RefuseSecond(owner);
 
-        // The process has to bear the mark from its start: that is how 'down' finds it.
+        // 'down' finds processes by their initial environment, so relaunch with the marker variable set.
         if (!IsMarked)
             return await RunMarkedAsync();
         using var stop = new CancellationTokenSource();
@@ -63,7 +63,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         }
     }
 
-    /// <summary>Starts it in the background, and returns once the clusters are ready.</summary>
+    /// <summary>Starts the sandbox in the background and waits until the clusters are ready.</summary>
     public async Task<int> DetachAsync(IReadOnlyList<string> arguments)
     {
         if (folder.Owner is { } owner)
@@ -98,15 +98,15 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         return 1;
     }
 
-    /// <summary>This program; compiled ahead of time, if that has been done. It may have been started by
-    /// <c>dotnet</c>, so the process does not say where it is.</summary>
+    /// <summary>The path of kv-sandbox, preferring a precompiled build. The process path cannot be used because it may
+    /// be <c>dotnet</c>.</summary>
     private static string Program => Path.Combine(Home, "ahead", "kv-sandbox") is var ahead && File.Exists(ahead)
         ? ahead
         : Path.Combine(Home, "kv-sandbox");
 
     private bool IsMarked => Environment.GetEnvironmentVariable(MarkVariable) == folder.Path;
 
-    /// <summary>Faults whose message is all that there is to say.</summary>
+    /// <summary>Whether the error is reported by its message alone, without a stack trace.</summary>
     private static bool IsTold(Exception fault) => fault is ApiFaultException or IOException or JsonException
         or TimeoutException or UnauthorizedAccessException or HttpRequestException or Win32Exception;
 
@@ -144,7 +144,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         await child.WaitForExitAsync();
         return child.ExitCode;
 
-        // A terminal tells both; whoever tells only one of them means the sandbox, too.
+        // A terminal signals both processes, but a signal sent only to the parent must stop the sandbox too.
         void Forward(PosixSignalContext signal)
         {
             signal.Cancel = true;
@@ -164,7 +164,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
 
     private async Task<int> RunSandboxAsync(CancellationToken stop)
     {
-        // What is wrong with the manifest is better said before anything is started for it.
+        // Report manifest errors before starting anything.
         string manifest = await ReadManifestAsync(stop);
         await RequireNamespacesAsync(stop);
         var begun = Stopwatch.StartNew();
@@ -221,8 +221,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         return text;
     }
 
-    /// <summary>Pods get their view of the machine by namespaces of their own; some machines do not let users make
-    /// any.</summary>
+    /// <summary>Pods need user and mount namespaces, which some machines forbid for unprivileged users.</summary>
     private static async Task RequireNamespacesAsync(CancellationToken stop)
     {
         var start = new ProcessStartInfo("unshare", ["--user", "--map-root-user", "--mount", "true"])

@@ -5,10 +5,9 @@ using Kv.Sandbox.ApiServer.Access;
 
 namespace Kv.Sandbox.ControlPlane;
 
-/// <summary>Files that Kubernetes' own programs start with.</summary>
-/// <param name="Key">The key of the API server's certificate; tokens of service accounts are signed with it, too.
-/// </param>
-/// <param name="Tokens">Whose requests are known from the start.</param>
+/// <summary>The startup files of the upstream Kubernetes binaries.</summary>
+/// <param name="Key">The API server's TLS key, which also signs service account tokens.</param>
+/// <param name="Tokens">The static token file.</param>
 internal sealed record ControlFiles(string Certificate, string Key, string Authority, string Tokens, string Kubeconfig)
 {
     public static ControlFiles Write(

@@ -1,13 +1,13 @@
 namespace Kv.Sandbox.ControlPlane;
 
-/// <summary>An API server of Kubernetes that belongs to a sandbox, and ends with it.</summary>
+/// <summary>A Kubernetes API server that a sandbox owns and stops.</summary>
 internal interface IApiServer : IAsyncDisposable
 {
     Uri Url { get; }
 
-    /// <summary>The authority that clients have to trust.</summary>
+    /// <summary>The CA certificate that clients must trust.</summary>
     string AuthorityPem { get; }
 
-    /// <summary>The node that keeps its objects.</summary>
+    /// <summary>The URL of the kv-node that stores the objects.</summary>
     Uri Store { get; }
 }

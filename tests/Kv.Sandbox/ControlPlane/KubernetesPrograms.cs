@@ -5,8 +5,7 @@ using Kv.Sandbox.Client;
 
 namespace Kv.Sandbox.ControlPlane;
 
-/// <summary>Kubernetes' own programs: API server, controllers and scheduler. What they store is in a node of ours, as
-/// they would have it in etcd.</summary>
+/// <summary>Runs the upstream API server, controller manager and scheduler, with kv-node in place of etcd.</summary>
 internal sealed class KubernetesPrograms : IApiServer
 {
     private static readonly TimeSpan StartMax = TimeSpan.FromMinutes(2);
@@ -20,7 +19,7 @@ internal sealed class KubernetesPrograms : IApiServer
         AuthorityPem = authorityPem;
     }
 
-    /// <summary>Where they are, if tests are to use them: what <c>KV_KUBERNETES</c> says.</summary>
+    /// <summary>The folder with the binaries, from <c>KV_KUBERNETES</c>; null if tests should not use them.</summary>
     public static string? Folder { get; } =
         Environment.GetEnvironmentVariable("KV_KUBERNETES") is { Length: > 0 } folder ? Path.GetFullPath(folder) : null;
 
@@ -30,10 +29,10 @@ internal sealed class KubernetesPrograms : IApiServer
 
     public Uri Store { get; }
 
-    /// <summary>Starts them, and returns once the API server is ready.</summary>
-    /// <param name="programs">Where they are.</param>
-    /// <param name="directory">Where data, keys and settings go.</param>
-    /// <param name="tokens">Whose requests are known from the start; the first is an administrator's.</param>
+    /// <summary>Starts the control plane and waits until the API server is ready.</summary>
+    /// <param name="programs">The folder with the binaries.</param>
+    /// <param name="directory">The folder for data, keys and settings.</param>
+    /// <param name="tokens">Static tokens; the first is the administrator's.</param>
     public static async Task<KubernetesPrograms> StartAsync(
         string programs,
         string directory,

@@ -2,10 +2,10 @@ using System.Net;
 
 namespace Kv.Sandbox.ControlPlane;
 
-/// <summary>The addresses of one sandbox, all of them this machine's: A.B.0.x for its servers, A.B.1.1 and up for pods,
-/// A.B.128.0 and up for services.</summary>
-/// <param name="First">127, unless the network is a namespace in which others are this machine's too: Kubernetes does
-/// not let services stand for addresses of 127/8.</param>
+/// <summary>A sandbox's local addresses: A.B.0.x for servers, A.B.1.1 and up for pods, A.B.128.0 and up for Services.
+/// </summary>
+/// <param name="First">Normally 127. Upstream Kubernetes rejects Service endpoints in 127/8, so it uses another range
+/// inside a network namespace.</param>
 internal readonly record struct SandboxNetwork(byte First, byte Second)
 {
     private const int ServicesFrom = 128;
@@ -14,7 +14,7 @@ internal readonly record struct SandboxNetwork(byte First, byte Second)
 
     public IPAddress Host => Address(0, 2);
 
-    /// <summary>Those of services, as <c>address/bits</c>.</summary>
+    /// <summary>The Service CIDR.</summary>
     public string ServiceRange => $"{Address(ServicesFrom, 0)}/17";
 
     public IPAddress Address(int third, int fourth) => new([First, Second, (byte)third, (byte)fourth]);

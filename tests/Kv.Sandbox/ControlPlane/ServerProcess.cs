@@ -4,8 +4,7 @@ using Kv.Sandbox.Kubelet;
 
 namespace Kv.Sandbox.ControlPlane;
 
-/// <summary>A program that serves until it is told to end. It has a session of its own, so that Ctrl-C does not end it
-/// before those who still need it.</summary>
+/// <summary>A server process in its own session, so that Ctrl-C does not stop it before its clients.</summary>
 internal sealed class ServerProcess : IAsyncDisposable
 {
     private const int LinesMax = 50;
@@ -25,7 +24,8 @@ internal sealed class ServerProcess : IAsyncDisposable
 
     public int Id => _process.Id;
 
-    /// <summary>Completes when it has said that it is ready; fails with what it said last if it ends before.</summary>
+    /// <summary>Completes when the process logs that it is ready. Fails with its last output if it exits first.
+    /// </summary>
     public Task Ready => _ready.Task;
 
     public string LastLines
@@ -37,7 +37,7 @@ internal sealed class ServerProcess : IAsyncDisposable
         }
     }
 
-    /// <param name="readyLine">Part of the line by which it says that it is ready, if it does.</param>
+    /// <param name="readyLine">Text in the log line that signals readiness, if there is one.</param>
     public static ServerProcess Start(string program, IReadOnlyList<string> arguments, string? readyLine = null)
     {
         var start = new ProcessStartInfo("setsid", [program, .. arguments])

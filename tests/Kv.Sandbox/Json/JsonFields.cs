@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Sandbox.Json;
 
-/// <summary>Reads and writes fields of JSON that was written by somebody else: what is missing, or of another type, is
-/// null or empty, never an exception.</summary>
+/// <summary>Lenient JSON accessors. A missing or wrongly typed field yields null or an empty result instead of an
+/// exception.</summary>
 internal static class JsonFields
 {
     private static readonly JsonDocumentOptions Strict = new() { MaxDepth = 256, AllowDuplicateProperties = false };
@@ -46,7 +46,7 @@ internal static class JsonFields
     public static IEnumerable<string> Texts(this JsonNode? node, params ReadOnlySpan<string> path) =>
         node.At(path) is JsonArray list ? list.Select(AsText).OfType<string>() : [];
 
-    /// <summary>The strings of a map, as labels are.</summary>
+    /// <summary>The entries of a string map, such as labels.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Pairs(
         this JsonNode? node, params ReadOnlySpan<string> path) =>
         node.At(path) is JsonObject map
@@ -75,7 +75,7 @@ internal static class JsonFields
             ? double.Parse(value.ToJsonString(), CultureInfo.InvariantCulture)
             : null;
 
-    /// <summary>The object at a path, made if it is missing.</summary>
+    /// <summary>Returns the object at a path, creating it if it is missing.</summary>
     public static JsonObject Ensure(this JsonObject map, params ReadOnlySpan<string> path)
     {
         foreach (string name in path)
@@ -99,7 +99,7 @@ internal static class JsonFields
             map[name] = value;
     }
 
-    /// <summary>A copy that belongs to nobody.</summary>
+    /// <summary>A deep copy without a parent.</summary>
     public static T Copy<T>(this T node)
         where T : JsonNode => (T)node.DeepClone();
 

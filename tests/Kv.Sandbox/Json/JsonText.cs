@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Kv.Sandbox.Json;
 
-/// <summary>How JSON is written: on one line, with nothing escaped that need not be.</summary>
+/// <summary>JSON options for compact output with minimal escaping.</summary>
 internal static class JsonText
 {
     public static readonly JsonSerializerOptions Plain = new()

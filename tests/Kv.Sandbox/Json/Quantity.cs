@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Sandbox.Json;
 
-/// <summary>An amount as Kubernetes writes it, such as 500m, 1e3 or 1Gi. Kept as a whole number of billionths, the
-/// finest unit there is.</summary>
+/// <summary>A Kubernetes quantity such as 500m, 1e3 or 1Gi, stored as an integer number of nano-units (the smallest
+/// unit).</summary>
 internal readonly record struct Quantity(BigInteger Nano) : IComparable<Quantity>
 {
     private static readonly BigInteger One = BigInteger.Pow(10, 9);

@@ -4,11 +4,11 @@ using Kv.Kubernetes.Json;
 
 namespace Kv.Sandbox.Json;
 
-/// <summary>The objects of a manifest, in the JSON that they stand for.</summary>
+/// <summary>Parses YAML manifests into JSON objects.</summary>
 internal static class YamlReader
 {
-    /// <summary>The objects of a file of one or more documents; empty documents are left out.</summary>
-    /// <exception cref="JsonException">It is no YAML, or a document is no object.</exception>
+    /// <summary>Parses all non-empty documents.</summary>
+    /// <exception cref="JsonException">The YAML is invalid, or a document is not an object.</exception>
     public static IReadOnlyList<JsonObject> Read(string text)
     {
         try

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>What one run of a container has printed: a file of lines, each with its time, of bounded size.</summary>
+/// <summary>The size-limited, timestamped log file of one container run.</summary>
 internal sealed class ContainerLog : IDisposable
 {
     private const long BytesMax = 16 * 1024 * 1024;
@@ -24,10 +24,10 @@ internal sealed class ContainerLog : IDisposable
 
     public bool IsEnded { get; private set; }
 
-    /// <summary>The last lines of a log, for the message of a container that failed.</summary>
+    /// <summary>The end of the log, for a failed container's termination message.</summary>
     public string? LastLine { get; private set; }
 
-    /// <summary>Done at the next change.</summary>
+    /// <summary>Completes at the next change.</summary>
     public Task Changed
     {
         get

@@ -2,8 +2,8 @@ using System.Diagnostics;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>One run of a container: a process in a session of its own, so that it and its children can be ended
-/// together, and a terminal's Ctrl-C does not reach it.</summary>
+/// <summary>One run of a container. The process has its own session, so that it can be killed with its children and a
+/// terminal's Ctrl-C does not reach it.</summary>
 internal sealed class ContainerProcess : IDisposable
 {
     private readonly Process _process;
@@ -20,7 +20,7 @@ internal sealed class ContainerProcess : IDisposable
 
     public int Id => _process.Id;
 
-    /// <summary>Its exit code, once it has ended.</summary>
+    /// <summary>Completes with the exit code.</summary>
     public Task<int> Ended { get; }
 
     /// <exception cref="System.ComponentModel.Win32Exception">It cannot be started.</exception>
@@ -44,10 +44,10 @@ internal sealed class ContainerProcess : IDisposable
     public void Signal(int signal)
     {
         if (!SystemCalls.SendToGroup(_process.Id, signal))
-            SystemCalls.Send(_process.Id, signal); // it has not yet become a group of its own
+            SystemCalls.Send(_process.Id, signal); // no process group of its own yet
     }
 
-    /// <summary>Asks it to end, and ends it when the time is over.</summary>
+    /// <summary>Sends SIGTERM, then SIGKILL after the grace period.</summary>
     public async Task StopAsync(TimeSpan grace)
     {
         if (grace > TimeSpan.Zero)
@@ -59,7 +59,7 @@ internal sealed class ContainerProcess : IDisposable
             }
             catch (TimeoutException)
             {
-                // It had its time.
+                // The grace period has expired.
             }
         }
 
@@ -78,7 +78,7 @@ internal sealed class ContainerProcess : IDisposable
         await _process.WaitForExitAsync();
         int code = _process.ExitCode;
 
-        // What it left behind would keep its output open.
+        // Kill leftover children, which would keep the output pipes open.
         SystemCalls.SendToGroup(_process.Id, SystemCalls.Kill);
         await _reading;
         _log.Dispose();
@@ -94,7 +94,7 @@ internal sealed class ContainerProcess : IDisposable
         }
         catch (IOException)
         {
-            // The process is gone.
+            // The process has exited.
         }
     }
 }

@@ -6,7 +6,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>Runs one container of a pod, again and again if it is to be, and knows how it is.</summary>
+/// <summary>Runs one container, restarts it according to the restart policy, and tracks its state.</summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "A token source without a timer holds nothing.")]
 internal sealed class ContainerRunner(
     KubeletOptions options, SandboxClient client, PodSite site, JsonObject container, string restartPolicy)
@@ -35,10 +35,10 @@ internal sealed class ContainerRunner(
 
     public bool IsReady => State.Name == "running" && IsStarted && (!_hasReadiness || _isReadinessGood);
 
-    /// <summary>Whether it runs before the others.</summary>
+    /// <summary>Whether this is an init container.</summary>
     public bool IsInitial { get; init; }
 
-    /// <summary>Names the process of the last run.</summary>
+    /// <summary>Identifies the process of the latest run.</summary>
     public string ContainerId => _process is null ? "" : $"process://{_process.Id}";
 
     /// <summary>Whether it has ended and will not start again.</summary>
@@ -48,7 +48,7 @@ internal sealed class ContainerRunner(
 
     public ContainerLog? PreviousLog { get; private set; }
 
-    /// <summary>Runs until the container is over, or its pod goes.</summary>
+    /// <summary>Runs until the container has finished or its pod is stopped.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(stop, _stopping.Token);
@@ -72,14 +72,14 @@ internal sealed class ContainerRunner(
         }
         catch (OperationCanceledException) when (linked.IsCancellationRequested)
         {
-            // The pod goes.
+            // The pod is stopping.
         }
 
         IsOver = true;
         site.OnChange();
     }
 
-    /// <summary>Ends it for good.</summary>
+    /// <summary>Stops the container without restarting it.</summary>
     public async Task StopAsync(TimeSpan grace)
     {
         await _stopping.CancelAsync();
@@ -91,7 +91,7 @@ internal sealed class ContainerRunner(
     {
         if (backoff <= options.BackoffFirst)
         {
-            await Pause.ForAsync(TimeSpan.FromMilliseconds(100), stop); // the first restart comes at once
+            await Pause.ForAsync(TimeSpan.FromMilliseconds(100), stop); // the first restart has no backoff
             return;
         }
 
@@ -137,7 +137,7 @@ internal sealed class ContainerRunner(
         return code;
     }
 
-    /// <summary>Waits until the image and all that the environment refers to are there.</summary>
+    /// <summary>Waits until the image and all sources of environment variables exist.</summary>
     private async Task<(LocalImage Image, Dictionary<string, string> Variables)> PrepareAsync(CancellationToken stop)
     {
         TimeSpan pause = RetryPause;

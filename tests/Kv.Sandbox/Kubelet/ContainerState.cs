@@ -3,7 +3,7 @@ using Kv.Kubernetes.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>What a container is doing, as its status tells.</summary>
+/// <summary>A container's state, as reported in the pod status.</summary>
 internal sealed record ContainerState
 {
     public static ContainerState Waiting(string reason, string message = "") =>

@@ -5,16 +5,15 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>The names of pods and services, as the hosts file that all processes of the sandbox see. A cluster has a
-/// name server for this; here the system's resolver reads them from a file, in which only exact names can stand.
-/// It is always written in place: what is bound into the view of a process is the file, not its name.</summary>
+/// <summary>Maintains the hosts file that replaces cluster DNS for pods and Services. It supports only exact names. The
+/// file is rewritten in place, because bind mounts refer to its inode and would miss a rename.</summary>
 internal sealed class HostsFile(string directory, Mirror services, Mirror slices)
 {
     public const string FileName = "hosts";
 
     private string _written = "";
 
-    /// <summary>Makes the file, with what the machine's own says.</summary>
+    /// <summary>Creates the file as a copy of the machine's /etc/hosts.</summary>
     public static void Create(string directory) =>
         File.WriteAllText(Path.Combine(directory, FileName), File.ReadAllText("/etc/hosts"));
 

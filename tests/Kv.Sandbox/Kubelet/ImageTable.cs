@@ -1,32 +1,31 @@
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>What stands for an image: a program of this machine.</summary>
-/// <param name="Program">The path of what is in the image; empty for an image that is just a shell and its
-/// tools.</param>
+/// <summary>A local program that stands in for a container image.</summary>
+/// <param name="Program">The executable's path; empty for an image with only a shell and its tools.</param>
 internal sealed record LocalImage(string Reference, string Program)
 {
     /// <summary>The variables that it sets, as ENV does in a Dockerfile.</summary>
     public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The command that a container runs: its own, or the image's with its arguments.</summary>
+    /// <summary>Combines the container's command and arguments with the image's entrypoint.</summary>
     public IReadOnlyList<string> CommandOf(IReadOnlyList<string> command, IReadOnlyList<string> arguments)
     {
         if (command.Count == 0)
             return Program.Length == 0 ? ["/bin/sh", .. arguments] : [Program, .. arguments];
 
-        // Wherever an image keeps its program, here it is where it was built.
+        // Replace the program's path inside the image with its local path.
         bool isProgram = Program.Length > 0 && Path.GetFileName(command[0]) == Path.GetFileName(Program);
         return [isProgram ? Program : command[0], .. command.Skip(1), .. arguments];
     }
 }
 
-/// <summary>Which images there are. Nothing is ever fetched: a reference that is not in the table cannot be pulled, as
-/// one that no registry has.</summary>
+/// <summary>The available images. Nothing is downloaded; an unknown reference fails like an image that is missing from
+/// a registry.</summary>
 internal sealed class ImageTable
 {
     private readonly Dictionary<string, LocalImage> _images = new(StringComparer.Ordinal);
 
-    /// <summary>Adds an image: with a tag just that one, without any.</summary>
+    /// <summary>Adds an image. A reference without a tag matches every tag.</summary>
     public ImageTable Add(string reference, string program) => Add(new LocalImage(reference, program));
 
     public ImageTable Add(LocalImage image)

@@ -2,20 +2,20 @@ using Kv.Sandbox.ControlPlane;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>How pods are run.</summary>
+/// <summary>Settings of the sandbox's kubelet.</summary>
 internal sealed record KubeletOptions
 {
-    /// <summary>Where volumes, logs and what containers need are kept.</summary>
+    /// <summary>The folder for volumes, logs and container files.</summary>
     public required string Directory { get; init; }
 
     public required ImageTable Images { get; init; }
 
-    /// <summary>Names of the nodes, each with the zone it is said to be in.</summary>
+    /// <summary>The simulated nodes and their zones.</summary>
     public required IReadOnlyList<(string Name, string Zone)> Nodes { get; init; }
 
     public required SandboxNetwork Network { get; init; }
 
-    /// <summary>Set in every process, so that those of one sandbox can be told from all others.</summary>
+    /// <summary>An environment marker that identifies this sandbox's processes.</summary>
     public required string Mark { get; init; }
 
     /// <summary>Where pods find the API server.</summary>

@@ -1,17 +1,15 @@
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>How a process gets a view of the machine that looks like a container's, without being root: in user and
-/// mount namespaces of its own, the volumes are where the pod wants them, and /etc/hosts names the pods and services
-/// of the sandbox, so that their names are looked up by the system's own resolver and stand unchanged in arguments,
-/// certificates and what members tell each other. All else is that of the machine: there is no isolation.</summary>
+/// <summary>Gives a process a container-like file system without root, using user and mount namespaces. Volumes appear
+/// at their mount paths. /etc/hosts lists the sandbox's pods and Services, so their DNS names work unchanged in flags,
+/// certificates and peer URLs. Everything else is shared with the host: there is no isolation.</summary>
 internal static class LaunchScript
 {
     public const string FileName = "launch.sh";
 
-    // Arguments: a scratch directory, the hosts file, a working directory, pairs of source and target, "--", the
-    // command. The process gets a root directory in memory into which the entries of the machine's are bound. Where a
-    // target is missing, its nearest parent becomes a directory in memory full of links to what it was, so that nothing
-    // of the machine is written.
+    // Arguments: a scratch directory, the hosts file, a working directory, source and target pairs, "--", and the
+    // command. The new root is a tmpfs with the host's entries bind-mounted into it. If a target is missing, its
+    // nearest parent is replaced by a tmpfs of links to the original entries, so the host is never modified.
     private const string Text =
         """
         #!/bin/sh
@@ -95,8 +93,8 @@ internal static class LaunchScript
         return path;
     }
 
-    /// <summary>The words that start a command in its view.</summary>
-    /// <param name="scratch">An empty directory, of this container alone.</param>
+    /// <summary>Builds the command line that runs a command through the script.</summary>
+    /// <param name="scratch">An empty directory for this container only.</param>
     public static IReadOnlyList<string> Wrap(
         string script,
         string scratch,

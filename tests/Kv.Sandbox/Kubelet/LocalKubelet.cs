@@ -7,8 +7,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>Runs the pods of several simulated nodes as processes of this machine. It is a client of an API server
-/// like any other.</summary>
+/// <summary>Runs the pods of several simulated nodes as local processes. It is an ordinary API client.</summary>
 internal sealed class LocalKubelet : IAsyncDisposable
 {
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(10);
@@ -38,7 +37,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
 
     private string HostAddress => _options.Network.Host.ToString();
 
-    /// <summary>Starts to serve logs, and makes the nodes known.</summary>
+    /// <summary>Starts the log server and registers the nodes.</summary>
     public async Task StartAsync(CancellationToken cancelled)
     {
         await _logs.StartAsync(HostAddress, cancelled);
@@ -46,7 +45,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
             await RegisterAsync(name, zone, cancelled);
     }
 
-    /// <summary>Starts what is new, tells running pods what has changed, ends what is gone.</summary>
+    /// <summary>Starts new pods, updates running ones and stops deleted ones.</summary>
     public Task RunRoundAsync()
     {
         HashSet<string> present = new(StringComparer.Ordinal);
@@ -71,7 +70,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    /// <summary>Says that the nodes are alive, until it is stopped.</summary>
+    /// <summary>Sends node heartbeats until stopped.</summary>
     public async Task BeatAsync(CancellationToken stop)
     {
         using var timer = new PeriodicTimer(HeartbeatInterval);
@@ -86,11 +85,11 @@ internal sealed class LocalKubelet : IAsyncDisposable
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // Its owner stops it.
+            // Stopped.
         }
     }
 
-    /// <summary>Ends all pods' processes; the pods themselves stay as they are.</summary>
+    /// <summary>Stops all pod processes without deleting the Pod objects.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
@@ -102,7 +101,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
     private PodWorker? Find(string space, string name) => _workers.Values
         .Select(each => each.Worker).LastOrDefault(worker => worker.Key == $"{space}/{name}");
 
-    // A pod that has ended is not run again, not even by a kubelet that starts anew.
+    // A finished pod never runs again, even after a kubelet restart.
     private bool IsOurs(JsonObject pod) =>
         _options.Nodes.Any(node => node.Name == pod.Text("spec", "nodeName"))
         && pod.Text("status", "phase") is not ("Succeeded" or "Failed");

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>Serves what containers have printed, at the path by which API servers ask kubelets.</summary>
+/// <summary>Serves container logs at the kubelet path that API servers request.</summary>
 internal sealed class LogEndpoint(Func<string, string, PodWorker?> find) : IAsyncDisposable
 {
     private WebApplication? _web;
@@ -64,7 +64,7 @@ internal sealed class LogEndpoint(Func<string, string, PodWorker?> find) : IAsyn
         }
         catch (OperationCanceledException)
         {
-            // Nobody listens any more.
+            // The client disconnected.
         }
     }
 

@@ -1,9 +1,9 @@
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>Waits where waiting itself is the rule: backoff and delays that a spec asks for.</summary>
+/// <summary>Deliberate delays, such as backoff and those that a pod spec requests.</summary>
 internal static class Pause
 {
-    /// <summary>Waits until it is given up, which it throws.</summary>
+    /// <summary>Waits until cancelled, then throws.</summary>
     public static Task UntilAsync(CancellationToken stop) => new TaskCompletionSource().Task.WaitAsync(stop);
 
     public static async Task ForAsync(TimeSpan span, CancellationToken stop)

@@ -2,7 +2,7 @@ using Kv.Sandbox.ControlPlane;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>Addresses for pods, given out in turn so that one is not soon used again.</summary>
+/// <summary>Allocates pod addresses round-robin, so that they are not reused soon.</summary>
 internal sealed class PodAddresses(SandboxNetwork network)
 {
     private const int HostsPerNet = 254;

@@ -5,8 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>What the pod itself can tell its containers: its fields, and the variables that refer to each
-/// other.</summary>
+/// <summary>Resolves downward API fields and environment variable references.</summary>
 internal static partial class PodFields
 {
     /// <summary>The value of a field path, such as metadata.labels['a'].</summary>
@@ -20,7 +19,7 @@ internal static partial class PodFields
         return pod.Text(path.Split('.'));
     }
 
-    /// <summary>Puts the values of variables in the place of $(NAME); $$ stands for one dollar.</summary>
+    /// <summary>Expands $(NAME) references. $$ is an escaped dollar sign.</summary>
     public static string Expand(string text, IReadOnlyDictionary<string, string> variables) =>
         Reference().Replace(text, match => match.Value switch
         {
@@ -28,7 +27,7 @@ internal static partial class PodFields
             _ => variables.GetValueOrDefault(match.Groups["name"].Value, match.Value),
         });
 
-    /// <summary>The environment of a container, or what is missing for it.</summary>
+    /// <summary>Builds a container's environment, or returns an error if a source is missing.</summary>
     public static async Task<(Dictionary<string, string> Variables, string? Fault)> ReadEnvironmentAsync(
         SandboxClient client, JsonObject pod, JsonObject container, CancellationToken stop)
     {

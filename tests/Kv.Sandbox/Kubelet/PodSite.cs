@@ -3,7 +3,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>Where the containers of one pod live: its directories, its address, its view of the machine.</summary>
+/// <summary>The environment that a pod's containers share: directories, IP address and mounts.</summary>
 internal sealed class PodSite(KubeletOptions options, JsonObject pod, string address, PodVolumes volumes)
 {
     private const string ProgramFolder = "/.image";
@@ -26,13 +26,13 @@ internal sealed class PodSite(KubeletOptions options, JsonObject pod, string add
 
     private string Root { get; } = DirectoryOf(options, pod);
 
-    /// <summary>What belongs to a pod on disk, but for its claims.</summary>
+    /// <summary>The folder with a pod's files, other than its persistent volumes.</summary>
     public static string DirectoryOf(KubeletOptions options, JsonObject pod) =>
         Path.Combine(options.Directory, "pods", pod.Text("metadata", "uid") ?? "");
 
     public string LogPathOf(string container, int run) => Path.Combine(Root, "logs", $"{container}.{run}.log");
 
-    /// <summary>All words that start a container.</summary>
+    /// <summary>The full command line that starts a container.</summary>
     public IReadOnlyList<string> CommandOf(
         JsonObject container, LocalImage image, IReadOnlyDictionary<string, string> variables)
     {
@@ -43,14 +43,14 @@ internal sealed class PodSite(KubeletOptions options, JsonObject pod, string add
         return Wrap(container, image.CommandOf(command, arguments), variables);
     }
 
-    /// <summary>What a container has left in its termination message before it ended; empty if nothing.</summary>
+    /// <summary>Reads a container's termination message; empty if there is none.</summary>
     public string ReadMessage(JsonObject container) =>
         HasMessage(container) && File.Exists(MessageFileOf(container))
             ? File.ReadAllText(MessageFileOf(container))
             : "";
 
-    /// <summary>Runs a command beside a container, in the same view; its exit code. It is ended if it is given
-    /// up.</summary>
+    /// <summary>Runs a command with a container's mounts and returns its exit code. Cancellation kills the command.
+    /// </summary>
     public async Task<int> RunAsync(
         JsonObject container,
         IReadOnlyList<string> command,
@@ -72,8 +72,8 @@ internal sealed class PodSite(KubeletOptions options, JsonObject pod, string add
             Directory.Delete(Root, recursive: true);
     }
 
-    /// <summary>Whether a container gets a file for its termination message. Only where its arguments speak of it: the
-    /// folder that it is in, /dev as a rule, has to be remade for it.</summary>
+    /// <summary>Whether to mount a termination message file. This is done only if the container's arguments mention it,
+    /// because its directory, usually /dev, has to be recreated.</summary>
     private static bool HasMessage(JsonObject container) =>
         container.Text("terminationMessagePath") is { } path
         && container.Texts("args").Any(each => each.Contains(path, StringComparison.Ordinal));
@@ -103,7 +103,7 @@ internal sealed class PodSite(KubeletOptions options, JsonObject pod, string add
         if (HasMessage(container))
             mounts.Add((MessageFileOf(container), container.Text("terminationMessagePath") ?? ""));
 
-        // A volume may be mounted over the program, as at /tmp where this was built below it.
+        // A volume may hide the program, for example if it was built under /tmp. If so, mount the program elsewhere.
         if (Path.GetDirectoryName(command[0]) is { Length: > 1 } home &&
             mounts.Exists(mount => $"{home}/".StartsWith($"{mount.Target.TrimEnd('/')}/", StringComparison.Ordinal)))
         {

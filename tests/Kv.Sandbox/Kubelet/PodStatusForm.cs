@@ -4,13 +4,14 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>The status of a pod, from how its containers are.</summary>
+/// <summary>Builds a pod's status from its containers' states.</summary>
 internal static class PodStatusForm
 {
     private static readonly string[] OwnConditions =
         ["PodScheduled", "PodReadyToStartContainers", "Initialized", "ContainersReady", "Ready"];
 
-    /// <param name="known">The pod as it was last seen, for the times of conditions and those of others.</param>
+    /// <param name="known">The last seen pod, which supplies transition times and conditions set by other components.
+    /// </param>
     public static JsonObject Of(
         JsonObject known,
         IReadOnlyList<ContainerRunner> initial,
@@ -100,5 +101,5 @@ internal static class PodStatusForm
     };
 }
 
-/// <summary>Where a pod runs, since when.</summary>
+/// <summary>A pod's IP address, host address and start time.</summary>
 internal sealed record PodPlace(string Address, string HostAddress, string StartTime);

@@ -5,9 +5,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>Makes the volumes of a pod as directories. What comes from Secrets and ConfigMaps is kept up to date, all
-/// files of a volume at once: they stand in a directory of their own to which a link points, and the link is
-/// moved.</summary>
+/// <summary>Creates a pod's volumes as directories. Secret and ConfigMap volumes are updated atomically, by writing a
+/// new directory and switching a symlink to it.</summary>
 internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string directory)
 {
     private const string DataLink = "..data";
@@ -17,7 +16,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
 
     private string Space => pod.Text("metadata", "namespace") ?? "";
 
-    /// <summary>Where a volume is.</summary>
+    /// <summary>A volume's path on the host.</summary>
     public string PathOf(string name)
     {
         JsonObject? volume = pod.Items("spec", "volumes").FirstOrDefault(each => each.Text("name") == name);
@@ -26,7 +25,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
 
     private Dictionary<string, string> ClaimPaths { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Makes all volumes, or what stands against it.</summary>
+    /// <summary>Prepares all volumes. Returns an error message, or null on success.</summary>
     public async Task<string?> PrepareAsync(CancellationToken stop)
     {
         foreach (JsonObject volume in pod.Items("spec", "volumes"))
@@ -42,7 +41,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
         return null;
     }
 
-    /// <summary>Brings what has changed since into the volumes.</summary>
+    /// <summary>Updates Secret, ConfigMap and projected volumes.</summary>
     public async Task RefreshAsync(CancellationToken stop)
     {
         foreach (JsonObject volume in pod.Items("spec", "volumes"))
@@ -156,7 +155,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
 
     private async Task<byte[]> GetTokenAsync(JsonObject source, CancellationToken stop)
     {
-        // A token is asked for once: one that is renewed each time would look like a change.
+        // Request the token only once; otherwise every refresh would look like a change.
         string key = $"token {source.ToJsonString()}";
         if (!_written.TryGetValue(key, out string? token))
         {

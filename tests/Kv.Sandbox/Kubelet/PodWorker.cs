@@ -6,7 +6,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>Runs one pod from its first volume to its last process, and keeps its status true.</summary>
+/// <summary>Runs one pod, from volume setup to shutdown, and keeps its status up to date.</summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "A token source without a timer holds nothing.")]
 internal sealed class PodWorker
 {
@@ -64,7 +64,7 @@ internal sealed class PodWorker
     public ContainerRunner? Find(string container) =>
         _containers.Concat(_initial).FirstOrDefault(each => each.Name == container);
 
-    /// <summary>Takes in a newer version of the pod.</summary>
+    /// <summary>Called with each new version of the Pod object.</summary>
     public void Update(JsonObject pod)
     {
         _pod = pod;
@@ -73,14 +73,15 @@ internal sealed class PodWorker
         _changes.Writer.TryWrite(true);
     }
 
-    /// <summary>Takes in that the pod is not there any more.</summary>
+    /// <summary>Called when the Pod object has been deleted.</summary>
     public void Vanish()
     {
         _isGone = true;
         _leaving.Cancel();
     }
 
-    /// <summary>Runs until the pod is gone, or the kubelet stops; then its processes have ended.</summary>
+    /// <summary>Runs until the pod is deleted or the kubelet stops, and returns after its processes have exited.
+    /// </summary>
     [SuppressMessage("Design", "CA1031", Justification = "The top of a pod: what fails is told, and the others go on.")]
     public async Task RunAsync(CancellationToken stop)
     {
@@ -92,13 +93,13 @@ internal sealed class PodWorker
         {
             await StartAsync(ending.Token);
 
-            // Containers that run do not end by themselves when the pod is to go.
+            // The wait must be cancellable, because containers do not exit on their own when the pod is deleted.
             await Task.WhenAll(_running.Values).WaitAsync(ending.Token);
             await Pause.UntilAsync(ending.Token);
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
         {
-            // The pod goes, or the kubelet.
+            // The pod or the kubelet is stopping.
         }
         catch (Exception fault)
         {
@@ -218,7 +219,7 @@ internal sealed class PodWorker
         }
         catch (OperationCanceledException)
         {
-            // The pod is gone.
+            // The pod has stopped.
         }
     }
 
@@ -262,7 +263,7 @@ internal sealed class PodWorker
         }
         catch (OperationCanceledException)
         {
-            // The pod is gone.
+            // The pod has stopped.
         }
     }
 

@@ -10,13 +10,13 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>Asks a container once how it is.</summary>
+/// <summary>Runs one health probe against a container.</summary>
 [SuppressMessage("Security", "CA5359", Justification = "Kubelets do not check certificates when they probe.")]
 internal sealed class Probe(
     JsonObject source, JsonObject container, string address, Func<IReadOnlyList<string>, CancellationToken,
         Task<int>> run)
 {
-    // Probes look at whether somebody answers, not at who it is.
+    // Probes do not verify the server's certificate.
     private static readonly HttpClient Http = new(new SocketsHttpHandler
     {
         SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true },
@@ -26,7 +26,7 @@ internal sealed class Probe(
 
     private TimeSpan Limit => TimeSpan.FromSeconds(source.Number("timeoutSeconds") ?? 1);
 
-    /// <summary>What is wrong; null if nothing is.</summary>
+    /// <summary>Returns the failure message, or null on success.</summary>
     public async Task<string?> AskAsync(CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);

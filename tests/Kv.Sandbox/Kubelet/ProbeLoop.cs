@@ -3,9 +3,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>Asks a running container again and again, and tells when it is better or worse for long enough. Until a
-/// container has answered well for the first time, it is asked more often than its period says, so that nobody waits
-/// for the rest of a period; what is wrong in between does not count.</summary>
+/// <summary>Probes a container periodically and reports when a success or failure threshold is reached. Until the first
+/// success it also probes between periods to speed up startup; failures of those extra probes do not count.</summary>
 internal sealed class ProbeLoop(JsonObject source, Probe probe, Action<bool, string> tell)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
@@ -15,8 +14,8 @@ internal sealed class ProbeLoop(JsonObject source, Probe probe, Action<bool, str
     private int _failures;
     private int _successes;
 
-    /// <summary>Asks until stopped. What was not yet told is told at the first threshold reached.</summary>
-    /// <param name="endsWithSuccess">For startup probes, which are over then.</param>
+    /// <summary>Probes until stopped. The first result is reported when either threshold is reached.</summary>
+    /// <param name="endsWithSuccess">Whether to stop after success, as startup probes do.</param>
     public async Task RunAsync(bool endsWithSuccess, CancellationToken stop)
     {
         try
@@ -39,7 +38,7 @@ internal sealed class ProbeLoop(JsonObject source, Probe probe, Action<bool, str
         }
     }
 
-    /// <summary>Waits until the next time to ask; whether it has answered well meanwhile.</summary>
+    /// <summary>Waits for the next period. Returns whether an extra probe succeeded meanwhile.</summary>
     private async Task<bool> WaitAsync(TimeSpan period, CancellationToken stop)
     {
         TimeSpan waited = TimeSpan.Zero;

@@ -1,9 +1,8 @@
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>How the runtime is told to start a process with little work: without the code that it makes to learn what
-/// would be worth optimizing, and not optimizing anything while a process is still starting. What serves for months
-/// wants the opposite. Together the processes of a sandbox spend a third less on their start, and a small machine has
-/// nothing else to wait for.</summary>
+/// <summary>.NET runtime settings for fast startup: no PGO instrumentation, and no tiered recompilation while a process
+/// starts. They cut the sandbox's startup cost, which dominates on small machines, by a third. They do not suit
+/// long-running servers.</summary>
 internal static class QuickStart
 {
     private static readonly (string Name, string Value)[] Variables =
@@ -12,7 +11,7 @@ internal static class QuickStart
         ("DOTNET_TC_CallCountingDelayMs", "100"),
     ];
 
-    /// <summary>Adds what is not set already.</summary>
+    /// <summary>Adds the variables that are not already set.</summary>
     public static void AddTo(IDictionary<string, string?> environment)
     {
         foreach ((string name, string value) in Variables)

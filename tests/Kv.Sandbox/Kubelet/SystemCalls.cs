@@ -2,19 +2,19 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Sandbox.Kubelet;
 
-/// <summary>What .NET does not offer: signals to whole groups of processes, and renaming a link.</summary>
+/// <summary>System calls that .NET lacks: signalling a process group and renaming a symlink.</summary>
 internal static partial class SystemCalls
 {
     public const int Term = 15;
     public const int Kill = 9;
 
-    /// <summary>Sends to a process and all that it started; false if they are gone.</summary>
+    /// <summary>Signals a process group. Returns false if it does not exist.</summary>
     public static bool SendToGroup(int processId, int signal) => SendSignal(-processId, signal) == 0;
 
     public static bool Send(int processId, int signal) => SendSignal(processId, signal) == 0;
 
-    /// <summary>Gives a file or a link another name, in the place of what had it.</summary>
-    /// <exception cref="IOException">The system refuses.</exception>
+    /// <summary>Renames a file or symlink, replacing the target.</summary>
+    /// <exception cref="IOException">The rename failed.</exception>
     public static void Rename(string from, string to)
     {
         if (RenameFile(from, to) != 0)

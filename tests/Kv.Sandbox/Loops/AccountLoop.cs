@@ -4,8 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Loops;
 
-/// <summary>Gives each namespace the service account that pods have if they name none, and the authority of the API
-/// server, as pods that talk to it expect.</summary>
+/// <summary>Creates the default service account and the API server's CA ConfigMap in each namespace.</summary>
 internal sealed class AccountLoop(
     SandboxClient client, Mirror spaces, Mirror accounts, Mirror settings, string authorityPem)
 {
@@ -28,7 +27,7 @@ internal sealed class AccountLoop(
     private async Task EnsureAsync(
         Mirror known, string plural, string space, string name, JsonObject value, CancellationToken stop)
     {
-        // The mirror may be behind: only the server knows that it is not there.
+        // The cache may be stale, so confirm with the server that the object is missing.
         if (known.Find(space, name) is not null
             || await client.FindAsync(ObjectPath.Core(plural, space, name), stop) is not null)
         {

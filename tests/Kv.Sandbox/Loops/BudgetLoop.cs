@@ -6,7 +6,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Loops;
 
-/// <summary>Computes how many pods each disruption budget lets go.</summary>
+/// <summary>Computes the allowed disruptions of each PodDisruptionBudget.</summary>
 internal sealed class BudgetLoop(SandboxClient client, Mirror budgets, Mirror pods)
 {
     public async Task RunRoundAsync(CancellationToken stop)
@@ -54,14 +54,14 @@ internal sealed class BudgetLoop(SandboxClient client, Mirror budgets, Mirror po
             budget.To("policy/v1", "poddisruptionbudgets") + "/status",
             new JsonObject
             {
-                // An eviction may have counted in between; then this is computed from what is old.
+                // The resource version keeps a stale result from overwriting a concurrent eviction.
                 ["metadata"] = new JsonObject { ["resourceVersion"] = budget.Text("metadata", "resourceVersion") },
                 ["status"] = status,
             },
             stop);
     }
 
-    /// <summary>A number, or a share of all, rounded up.</summary>
+    /// <summary>Resolves a count or a percentage of all pods, rounded up.</summary>
     private static long Resolve(JsonNode? amount, int all)
     {
         if (JsonFields.AsText(amount) is { } text && text.EndsWith('%'))

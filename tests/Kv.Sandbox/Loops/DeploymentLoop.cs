@@ -6,9 +6,9 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Loops;
 
-/// <summary>Keeps as many pods of the newest template as a deployment wants: a new pod is made and is ready before an
-/// old one goes, or, with the strategy Recreate, the old ones go first. The pods are the deployment's own;
-/// <see cref="TemplateSets"/> tells of them.</summary>
+/// <summary>The Deployment controller. A new pod must be ready before an old one is deleted; with the Recreate
+/// strategy, old pods are deleted first. The Deployment owns its pods directly, and <see cref="TemplateSets"/> only
+/// reports their counts.</summary>
 internal sealed class DeploymentLoop(SandboxClient client, Mirror deployments)
 {
     private const string HashLabel = "pod-template-hash";
@@ -26,7 +26,7 @@ internal sealed class DeploymentLoop(SandboxClient client, Mirror deployments)
 
     private async Task AdvanceAsync(JsonObject deployment, CancellationToken stop)
     {
-        // The pods are asked for, not looked up: a mirror that is behind would make one too many.
+        // List pods from the server, because a stale cache could cause an extra pod.
         string pods = ObjectPath.Core("pods", deployment.Text("metadata", "namespace") ?? "");
         string uid = deployment.Text("metadata", "uid") ?? "";
         string hash = HashOf(deployment);

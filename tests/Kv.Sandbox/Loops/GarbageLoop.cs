@@ -6,9 +6,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Loops;
 
-/// <summary>Deletes what is owned by objects that are gone, finishes deletions that wait for their dependents, empties
-/// namespaces that are being deleted, and definitions of custom resources that are. It looks at everything in each
-/// round: a sandbox holds hundreds of objects, not millions.</summary>
+/// <summary>The garbage collector. Deletes objects whose owners no longer exist, completes foreground deletions, and
+/// empties terminating namespaces and CRDs. Each round scans all objects, since a sandbox has only hundreds.</summary>
 internal sealed class GarbageLoop(SandboxClient client)
 {
     private const string Foreground = "foregroundDeletion";
@@ -122,7 +121,7 @@ internal sealed class GarbageLoop(SandboxClient client)
         return owners.Length > 0 && owners.All(owner => !uids.Contains(owner.Text("uid") ?? ""));
     }
 
-    // The lists are of different moments: an owner may be younger than the list of its kind.
+    // Checks with the server, because an owner may have been created after its kind was listed.
     private async Task<bool> HasNoOwnerAsync(JsonObject value, CancellationToken stop)
     {
         foreach (JsonObject owner in value.Items("metadata", "ownerReferences"))
@@ -130,7 +129,7 @@ internal sealed class GarbageLoop(SandboxClient client)
             string apiVersion = owner.Text("apiVersion") ?? "";
             string name = owner.Text("name") ?? "";
             if (!_kinds.TryGetValue((apiVersion, owner.Text("kind") ?? ""), out var kind))
-                return false; // nobody can tell
+                return false; // unknown kind, so keep the object
             string space = kind.IsNamespaced ? value.Text("metadata", "namespace") ?? "" : "";
             JsonObject? found = await client.FindAsync(ObjectPath.Of(apiVersion, kind.Plural, space, name), stop);
             if (found is not null && found.Text("metadata", "uid") == owner.Text("uid"))
@@ -164,7 +163,7 @@ internal sealed class GarbageLoop(SandboxClient client)
     private static JsonObject Versioned(JsonObject value) =>
         new() { ["resourceVersion"] = value.Text("metadata", "resourceVersion") };
 
-    // What somebody else has changed or deleted is looked at again in the next round.
+    // Objects that were changed or deleted concurrently are handled in the next round.
     private static async Task IgnoreGoneAsync(Func<Task> action)
     {
         try
@@ -183,7 +182,7 @@ internal sealed class GarbageLoop(SandboxClient client)
             (_listed, _listedAt) = (await ListKindsAsync(stop), Stopwatch.GetTimestamp());
         foreach ((string apiVersion, string plural) in _listed)
         {
-            // A kind may have gone since the kinds were listed.
+            // The kind may have been removed since discovery.
             JsonObject? list = await client.FindAsync(ObjectPath.Of(apiVersion, plural), stop);
             foreach (JsonObject item in list.Items("items"))
                 all.Add(new Found(apiVersion, plural, item));
@@ -212,7 +211,7 @@ internal sealed class GarbageLoop(SandboxClient client)
             }
         }
 
-        // Events own nothing and are not owned; in their second group they are the same objects.
+        // Skip events.k8s.io, which serves the same objects as core events. Events have no owners or dependents.
         return [.. kinds.Where(kind => kind != ("events.k8s.io/v1", "events"))];
     }
 

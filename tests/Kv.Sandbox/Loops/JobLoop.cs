@@ -5,8 +5,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Loops;
 
-/// <summary>Runs jobs: makes pods until as many have succeeded as are wanted, too many have failed, or the
-/// time is over that they may take.</summary>
+/// <summary>The Job controller. Creates pods until enough have succeeded, too many have failed, or the deadline has
+/// passed.</summary>
 internal sealed class JobLoop(SandboxClient client, Mirror jobs, EventWriter events)
 {
     public async Task RunRoundAsync(CancellationToken stop)
@@ -30,7 +30,7 @@ internal sealed class JobLoop(SandboxClient client, Mirror jobs, EventWriter eve
             return;
         }
 
-        // The pods are asked for, not looked up: a mirror that is behind would make one too many.
+        // List pods from the server, because a stale cache could cause an extra pod.
         string uid = job.Text("metadata", "uid") ?? "";
         JsonObject list = await client.GetAsync(ObjectPath.Core("pods", job.Text("metadata", "namespace") ?? ""), stop);
         JsonObject[] own = [.. list.Items("items").Where(pod => IsOf(pod, uid))];
@@ -66,7 +66,7 @@ internal sealed class JobLoop(SandboxClient client, Mirror jobs, EventWriter eve
     private static bool IsActive(JsonObject pod) =>
         pod.Text("status", "phase") is not ("Succeeded" or "Failed");
 
-    /// <summary>Whether it has had as much time as it may have.</summary>
+    /// <summary>Whether the Job has exceeded activeDeadlineSeconds.</summary>
     private static bool IsLate(JsonObject job) =>
         job.Number("spec", "activeDeadlineSeconds") is { } seconds
         && DateTimeOffset.TryParse(

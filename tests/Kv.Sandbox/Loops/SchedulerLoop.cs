@@ -6,11 +6,11 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Loops;
 
-/// <summary>Gives each pod a node: one that it may run on, and of these the one that spreads it best.</summary>
+/// <summary>The scheduler. Assigns each pod to the eligible node that gives the best spread.</summary>
 internal sealed class SchedulerLoop(
     SandboxClient client, Mirror pods, Mirror nodes, Mirror claims, Mirror volumes, Mirror classes, EventWriter events)
 {
-    // Pods that were given a node in this round, before the mirror knows.
+    // Recent bindings that the cache does not show yet.
     private readonly Dictionary<string, string> _placed = new(StringComparer.Ordinal);
 
     public async Task RunRoundAsync(CancellationToken stop)
@@ -93,8 +93,8 @@ internal sealed class SchedulerLoop(
         return null;
     }
 
-    /// <summary>Whether a claim gets its volume once a pod that uses it has a node; one whose class does not exist, or
-    /// that has none, does not.</summary>
+    /// <summary>Whether the claim is bound only after its pod is scheduled (WaitForFirstConsumer). False if it has no
+    /// existing storage class.</summary>
     private bool WaitsForPod(JsonObject claim)
     {
         string? name = claim.Text("spec", "storageClassName");

@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Loops;
 
-/// <summary>Writes down which pods stand behind each service: one EndpointSlice and one Endpoints object.</summary>
+/// <summary>Maintains one EndpointSlice and one Endpoints object for each Service.</summary>
 internal sealed class ServiceLoop(SandboxClient client, Mirror services, Mirror pods, Mirror slices)
 {
     private const string NameLabel = "kubernetes.io/service-name";

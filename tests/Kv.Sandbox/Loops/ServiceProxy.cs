@@ -8,8 +8,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Loops;
 
-/// <summary>Makes the addresses of services work: listens on each, and passes connections on to the ready pods behind
-/// it in turn. A cluster does this in the kernel.</summary>
+/// <summary>A user-space kube-proxy. Listens on each Service address and forwards connections to its ready pods
+/// round-robin.</summary>
 internal sealed class ServiceProxy(
     SandboxNetwork network, Mirror services, Mirror slices, Action<string> log) : IDisposable
 {
@@ -97,7 +97,7 @@ internal sealed class ServiceProxy(
         }
         catch (Exception fault) when (fault is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // The service is gone.
+            // The Service was deleted.
         }
     }
 
@@ -122,7 +122,7 @@ internal sealed class ServiceProxy(
             }
             catch (Exception fault) when (fault is SocketException or IOException or OperationCanceledException)
             {
-                // Either side has gone.
+                // One side closed the connection.
             }
         }
     }

@@ -4,9 +4,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Loops;
 
-/// <summary>A ReplicaSet for the newest template of a deployment, which tells how many pods of that template there
-/// are. Helm 3 looks there to learn that a release is ready. It owns no pods, and goes when there is a newer
-/// template.</summary>
+/// <summary>Maintains a placeholder ReplicaSet with the pod counts of a Deployment's current template, because Helm 3
+/// reads it to decide that a release is ready. It owns no pods and is replaced when the template changes.</summary>
 internal sealed class TemplateSets(SandboxClient client)
 {
     public static JsonArray OwnedBy(JsonObject deployment) => new(new JsonObject
@@ -19,9 +18,9 @@ internal sealed class TemplateSets(SandboxClient client)
         ["blockOwnerDeletion"] = true,
     });
 
-    /// <param name="hash">Of the newest template.</param>
-    /// <param name="count">Pods of that template.</param>
-    /// <param name="readyCount">Those of them that are ready.</param>
+    /// <param name="hash">The current template's hash.</param>
+    /// <param name="count">The number of pods with that template.</param>
+    /// <param name="readyCount">How many of them are ready.</param>
     public async Task WriteAsync(
         JsonObject deployment, string hash, int count, int readyCount, CancellationToken stop)
     {

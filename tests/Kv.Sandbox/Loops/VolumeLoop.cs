@@ -4,9 +4,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Loops;
 
-/// <summary>Gives claims their volumes: directories below one of this machine. A claim of a class that waits gets its
-/// volume when a pod that uses it has a node; volumes grow when claims do; a volume is deleted with its claim if its
-/// class says so.</summary>
+/// <summary>Provisions volumes as local directories. Supports WaitForFirstConsumer binding, expansion, and the Delete
+/// reclaim policy.</summary>
 internal sealed class VolumeLoop(
     SandboxClient client, Mirror claims, Mirror volumes, Mirror classes, Mirror pods, string root)
 {
@@ -16,11 +15,11 @@ internal sealed class VolumeLoop(
     private const string Protection = "kubernetes.io/pvc-protection";
     private const string SelectedNode = "volume.kubernetes.io/selected-node";
 
-    /// <summary>What marks the class of claims that name none.</summary>
+    /// <summary>The annotation that marks the default storage class.</summary>
     public const string DefaultClass = "storageclass.kubernetes.io/is-default-class";
 
-    /// <summary>Whether this loop also does what Kubernetes' own controller of volumes does: it binds claims to the
-    /// volumes that are made for them, and lets them go when no pod uses them.</summary>
+    /// <summary>Whether this loop also replaces Kubernetes' volume controllers: it binds claims, and releases them when
+    /// no pod uses them.</summary>
     public required bool IsBinder { get; init; }
 
     public async Task RunRoundAsync(CancellationToken stop)
@@ -154,7 +153,7 @@ internal sealed class VolumeLoop(
         if (claim is not null && claim.Text("metadata", "uid") == reference.Text("uid"))
             return;
 
-        // The mirror of claims may be behind that of volumes: only the server knows that a claim is gone.
+        // The claim cache may lag the volume cache, so confirm with the server that the claim was deleted.
         JsonObject? found = await client.FindAsync(ObjectPath.Core(
             "persistentvolumeclaims", reference.Text("namespace") ?? "", reference.Text("name") ?? ""), stop);
         if (found is not null && found.Text("metadata", "uid") == reference.Text("uid"))

@@ -3,9 +3,9 @@ using Kv.Simulation.Tests.World;
 
 namespace Kv.Simulation.Tests.Checks;
 
-/// <summary>What must hold at every moment of a run, whoever crashes: a term has one leader (Raft §5.2), no two members
-/// apply different entries at one index (§5.4.3), and members that have applied the same know the same members and
-/// count the same quorum.</summary>
+/// <summary>Invariants that must hold throughout a run, despite crashes. Each term has at most one leader (Raft §5.2).
+/// All members apply the same entry at each index (§5.4.3). Members at the same applied index agree on the membership
+/// and the quorum.</summary>
 internal sealed class ClusterRules(SimulatedWorld world)
 {
     private readonly Dictionary<ulong, ulong> _leaders = [];
@@ -14,13 +14,13 @@ internal sealed class ClusterRules(SimulatedWorld world)
 
     public LeasePromises Leases { get; } = new(world);
 
-    /// <summary>Terms that had a leader.</summary>
+    /// <summary>The number of terms that had a leader.</summary>
     public int LedTerms => _leaders.Count;
 
     /// <summary>The last index that any member has applied.</summary>
     public ulong LastApplied => (ulong)_applied.Count;
 
-    /// <summary>Called with a member that leads in a term in which nobody was seen to lead before.</summary>
+    /// <summary>Called with the leader's ID the first time that a term's leader is seen.</summary>
     public Action<ulong>? TookOffice { get; set; }
 
     public void OnLeader(ulong member, ulong term)
@@ -36,7 +36,8 @@ internal sealed class ClusterRules(SimulatedWorld world)
         throw new SimulationFailedException($"members {_leaders[term]} and {member} both led in term {term}");
     }
 
-    /// <summary>A member has these members, and this quorum, after it has applied all up to an index.</summary>
+    /// <summary>Checks a member's member list and quorum at an applied index against those of the other members.
+    /// </summary>
     public void OnMembers(ulong member, ulong index, string members)
     {
         if (_members.TryAdd(index, (members, member)) || _members[index].Members == members)

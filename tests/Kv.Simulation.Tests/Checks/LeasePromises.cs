@@ -4,24 +4,23 @@ using Kv.Simulation.Tests.World;
 
 namespace Kv.Simulation.Tests.Checks;
 
-/// <summary>Whoever was told that a lease is granted or kept alive may count on it for its time: no member ends it
-/// earlier, whoever leads, and none says that it is gone.</summary>
+/// <summary>Checks that an acknowledged grant or renewal holds for its full TTL. Until then, no member may expire the
+/// lease or report it as missing, even after a leader change.</summary>
 internal sealed class LeasePromises(SimulatedWorld world)
 {
-    // The leader that ends a lease may have a clock that runs twice as fast as time.
+    // The leader that expires a lease may have a clock that runs at twice the real speed.
     private const double FastestClock = 2;
 
     private readonly Dictionary<long, TimeSpan> _livesUntil = [];
 
-    /// <summary>A client was told that the lease has so many seconds, when it had asked for that at
-    /// <paramref name="asked"/>.</summary>
+    /// <summary>Records an acknowledged TTL for a request sent at <paramref name="asked"/>.</summary>
     public void OnKept(long lease, long seconds, TimeSpan asked) =>
         _livesUntil[lease] = asked + (TimeSpan.FromSeconds(seconds) / FastestClock);
 
-    /// <summary>A client was told that the lease is gone.</summary>
+    /// <summary>Called when a member reports to a client that the lease does not exist.</summary>
     public void OnGone(long lease) => RequireOver(lease, "said to be gone");
 
-    /// <summary>Its client wants the lease to end: from now on it may at any time.</summary>
+    /// <summary>The client is revoking the lease, so it may end at any time from now on.</summary>
     public void Release(long lease) => _livesUntil.Remove(lease);
 
     public void OnApplied(IReadOnlyList<Entry> entries)

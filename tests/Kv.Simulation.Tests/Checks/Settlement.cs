@@ -6,15 +6,15 @@ using Kv.Store;
 
 namespace Kv.Simulation.Tests.Checks;
 
-/// <summary>Waits until the members of a healed cluster are of one mind, which must not take long, and compares them to
-/// the last byte.</summary>
+/// <summary>Waits, with a timeout, for a healed cluster to converge, then checks that all stores are identical.
+/// </summary>
 internal sealed class Settlement(SimulatedWorld world, Cluster cluster, MembershipClient membership)
 {
-    // Never in step with the members' ticks.
+    // An odd interval, so that polling never aligns with the members' ticks.
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(173.205);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
 
-    // Longer than any request may wait: what is under way has its outcome then.
+    // Longer than any request timeout, so all pending requests have finished by then.
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(10);
 
     public void Reach()
@@ -24,8 +24,8 @@ internal sealed class Settlement(SimulatedWorld world, Cluster cluster, Membersh
         Require(AreAlike, "come to the same index under one leader");
     }
 
-    /// <summary>Equal index, equal store: the keys by the hash that members of a cluster compare, and all the rest by
-    /// that of the page file.</summary>
+    /// <summary>Members at the same index must have identical stores. Compares both the key hash and the hash of the
+    /// whole page file.</summary>
     public void RequireEqual()
     {
         Require(AreIdle, "finish compacting");
@@ -50,7 +50,7 @@ internal sealed class Settlement(SimulatedWorld world, Cluster cluster, Membersh
             "\n  ", cluster.Hosts.Select(Describe)));
     }
 
-    // Whoever was removed without hearing of it is sent away, and who was added is started.
+    // Also stops removed members that never learned of their removal, and starts newly added members.
     private bool AgreeOnMembers()
     {
         MemberProcess? leader = Leader();

@@ -1,4 +1,4 @@
 namespace Kv.Simulation.Tests.Checks;
 
-/// <summary>The members did what they must not.</summary>
+/// <summary>The simulation found a violated invariant.</summary>
 public sealed class SimulationFailedException(string finding) : Exception(finding);

@@ -3,7 +3,8 @@ using Kv.Simulation.Tests.World;
 
 namespace Kv.Simulation.Tests.Clients;
 
-/// <summary>The way of a client to the members: requests and answers take their time, and some get lost.</summary>
+/// <summary>The simulated network between a client and the members. It delays requests and responses, and drops some.
+/// </summary>
 internal sealed class ClientLink(SimulatedWorld world, Cluster cluster)
 {
     private static readonly TimeSpan UsualDelay = TimeSpan.FromMilliseconds(0.5);
@@ -15,10 +16,10 @@ internal sealed class ClientLink(SimulatedWorld world, Cluster cluster)
 
     public double Loss { get; set; }
 
-    /// <summary>Lets one member do something for a client. Exactly one of the three happens in the end, unless nothing
-    /// does: <paramref name="answered"/> when the answer is here, <paramref name="gaveUp"/> when it did not come in
-    /// time, and <paramref name="refused"/> if the member could not be reached at all.</summary>
-    /// <param name="serve">Runs on the member; passes on the answer.</param>
+    /// <summary>Sends a request to one member. At most one callback runs: <paramref name="answered"/> when the response
+    /// arrives, <paramref name="gaveUp"/> on timeout, or <paramref name="refused"/> if the member is unreachable.
+    /// </summary>
+    /// <param name="serve">Handles the request on the member and passes the response to its callback.</param>
     public void Call<T>(
         Action<MemberProcess, Action<T>> serve, Action<T> answered, Action gaveUp, Action refused)
     {

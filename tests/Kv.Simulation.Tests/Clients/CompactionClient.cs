@@ -5,7 +5,7 @@ using Cluster = Kv.Simulation.Tests.Hosts.Cluster;
 
 namespace Kv.Simulation.Tests.Clients;
 
-/// <summary>Has old revisions given up now and then, as a control plane does every few minutes.</summary>
+/// <summary>Periodically compacts old revisions, as a Kubernetes control plane does.</summary>
 internal sealed class CompactionClient
 {
     private readonly SimulatedWorld _world;

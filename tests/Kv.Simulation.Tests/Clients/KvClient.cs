@@ -6,8 +6,8 @@ using Kv.Testing.Linearizability;
 
 namespace Kv.Simulation.Tests.Clients;
 
-/// <summary>One client: it asks for one thing at a time, and what it asked, was answered and gave up waiting for goes
-/// into the history.</summary>
+/// <summary>A client that sends one request at a time. It records requests, responses and timeouts in the history.
+/// </summary>
 internal sealed class KvClient
 {
     private readonly SimulatedWorld _world;
@@ -94,7 +94,7 @@ internal sealed class KvClient
     private TimeSpan Pause() => _pause * (2 * _world.Random.NextDouble());
 }
 
-/// <param name="Number">Names the client in histories.</param>
-/// <param name="Pause">Between two requests, on average.</param>
-/// <param name="Keys">How many keys there are.</param>
+/// <param name="Number">The client's ID in the history.</param>
+/// <param name="Pause">The average time between requests.</param>
+/// <param name="Keys">The number of keys.</param>
 internal sealed record ClientPlan(int Number, TimeSpan Pause, int Keys);

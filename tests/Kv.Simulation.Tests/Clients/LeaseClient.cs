@@ -8,8 +8,8 @@ using Request = Kv.Testing.Linearizability.Request;
 
 namespace Kv.Simulation.Tests.Clients;
 
-/// <summary>A client that holds a lease, hangs keys on it, keeps it alive for a while, and then revokes it or leaves it
-/// to its end; and then does so again with another. The keys go at the latest when the end was acknowledged.</summary>
+/// <summary>A client that repeatedly grants a lease, attaches keys, renews it for a while, and then revokes it or lets
+/// it expire. The keys must be deleted by the time the lease's end is acknowledged.</summary>
 internal sealed class LeaseClient
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
@@ -21,7 +21,7 @@ internal sealed class LeaseClient
     private readonly int _number;
     private long _lease;
     private long _ttl;
-    private bool _isReleased; // it was asked to end
+    private bool _isReleased; // revocation was requested
 
     public LeaseClient(SimulatedWorld world, ClientLink link, History history, ClientPlan plan)
     {
@@ -45,7 +45,7 @@ internal sealed class LeaseClient
         _lease++;
         _isReleased = false;
 
-        // It can end by itself from the moment it exists.
+        // Record the lease's end as pending now, because it can expire at any time after the grant.
         _history.Call(_number, Request.EndLease(_lease), _world.Now.Ticks);
         var request = new LeaseGrantRequest { ID = _lease, TTL = _world.Random.Next(1, 6) };
         _ttl = request.TTL;
@@ -128,7 +128,7 @@ internal sealed class LeaseClient
         if (ttl == 0 && !_isReleased)
             Promises.OnGone(lease);
         else if (ttl > 0 && !_isReleased)
-            Promises.OnKept(lease, Math.Min(ttl.Value, _ttl), asked); // a short one each member raises by its own flag
+            Promises.OnKept(lease, Math.Min(ttl.Value, _ttl), asked); // members' minimum TTLs differ
         _world.After(Pause, ttl == 0 ? Grant : Use);
     }
 
@@ -146,7 +146,7 @@ internal sealed class LeaseClient
         });
     }
 
-    // Whatever goes wrong, it goes on with what it then has.
+    // After a timeout or connection failure, the client pauses and continues from its current state.
     private void Ask(InternalRaftRequest request, Action<KvError, long> answered) =>
         _link.Call<(KvError Error, long Revision)>(
             (process, reply) => process.Edge.Serve(request, (error, revision) => reply((error, revision))),

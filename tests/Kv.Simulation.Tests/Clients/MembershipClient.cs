@@ -6,10 +6,9 @@ using Kv.Testing.Members;
 
 namespace Kv.Simulation.Tests.Clients;
 
-/// <summary>Changes who is in the cluster, one change at a time: looks at the list of members and does the next thing,
-/// as an operator does who may have missed what became of the last one. Learners are added, started and promoted;
-/// voters are removed, and their hosts never come back; leadership is moved. A hasty one has two voters removed at
-/// once, of which the leader must refuse one for the moment.</summary>
+/// <summary>Changes the membership like an operator: it reads the member list and takes the next step, without relying
+/// on the previous result. It adds, starts and promotes learners, removes voters permanently, and moves leadership.
+/// With IsHasty it removes two voters at once, and the leader must reject one of the requests.</summary>
 internal sealed class MembershipClient
 {
     private const int MembersMax = 7;
@@ -23,7 +22,7 @@ internal sealed class MembershipClient
     private readonly Cluster _cluster;
     private readonly ClientLink _link;
 
-    // Its host waits to be started until the cluster knows it.
+    // The joining host. It starts once it appears in the member list.
     private Host? _joining;
 
     public MembershipClient(SimulatedWorld world, Cluster cluster, ClientLink link)
@@ -36,13 +35,14 @@ internal sealed class MembershipClient
 
     public bool IsStopped { get; set; }
 
-    /// <summary>Whether two changes are asked for at once.</summary>
+    /// <summary>Whether to request two changes at once.</summary>
     public bool IsHasty { get; init; }
 
-    /// <summary>Whether there may be several learners, as many as the flag of the member says that is asked.</summary>
+    /// <summary>Whether several learners are allowed, up to the --max-learners of the member that gets the request.
+    /// </summary>
     public bool HasDifferentFlags { get; init; }
 
-    /// <summary>Called before a change is asked for.</summary>
+    /// <summary>Called before each change is requested.</summary>
     public Action? Asking { get; set; }
 
     /// <summary>How many changes were acknowledged.</summary>
@@ -59,7 +59,7 @@ internal sealed class MembershipClient
             () => _world.After(Look, Next));
     }
 
-    /// <summary>Brings the hosts in line with a list of members that is no older than the call for it.</summary>
+    /// <summary>Starts and retires hosts to match a member list from a linearizable read.</summary>
     public void Settle(IReadOnlyList<ClusterMember> members)
     {
         if (_joining is { } host && members.Any(member => member.Id == host.Id))
@@ -68,7 +68,7 @@ internal sealed class MembershipClient
             _joining = null;
         }
 
-        // Whoever was removed without hearing of it would ask for votes for ever.
+        // A removed member that never learned of its removal would campaign forever.
         foreach (Host other in _cluster.Hosts)
         {
             bool isMember = members.Any(member => member.Id == other.Id);
@@ -121,7 +121,7 @@ internal sealed class MembershipClient
         }
     }
 
-    // Tried again until the list shows it: one that timed out may have come through.
+    // Retried until the member appears in the list, because a request that timed out may or may not have succeeded.
     private void Add(ulong id)
     {
         ClusterMember member = MemberPlan.Member(id) with { Name = "", IsLearner = true };
@@ -169,7 +169,7 @@ internal sealed class MembershipClient
     private void Change(ConfChangeType type, ulong id, byte[] context, Action next) =>
         Change(type, id, _ => context, next);
 
-    // The context may depend on the member that is asked.
+    // The entry's context may depend on which member receives the request.
     private void Change(ConfChangeType type, ulong id, Func<ulong, byte[]> context, Action next)
     {
         _world.Trace.Note(_world.Now, id, TraceKind.Members, (long)type, more: type);

@@ -3,18 +3,19 @@ using Kv.Testing.Linearizability;
 
 namespace Kv.Simulation.Tests.Clients;
 
-/// <summary>What watchers were told of each revision: by whomever it was told, it must have been the same.</summary>
+/// <summary>Records the events that watchers received for each revision, and checks that all members sent the same
+/// events.</summary>
 internal sealed class WatchedRevisions(History history)
 {
     private readonly SortedDictionary<long, IReadOnlyList<ObservedChange>> _changes = [];
     private readonly HashSet<long> _compactedAt = [];
 
-    /// <summary>All revisions that anybody was told of, in order.</summary>
+    /// <summary>All revisions that any watcher received, in order.</summary>
     public IEnumerable<(long Revision, IReadOnlyList<ObservedChange> Changes)> All =>
         _changes.Select(static pair => (pair.Key, pair.Value));
 
-    /// <summary>Somebody wants that revision to be the oldest that can be read: then its own changes need not be whole
-    /// any more, as the deletions among them are given up (in etcd too).</summary>
+    /// <summary>Records a compaction request. The events of that revision may be incomplete afterwards, because its
+    /// deletions are compacted, as in etcd.</summary>
     public void CompactAt(long revision) => _compactedAt.Add(revision);
 
     public bool IsCompactedAt(long revision) => _compactedAt.Contains(revision);

@@ -9,9 +9,8 @@ using Cluster = Kv.Simulation.Tests.Hosts.Cluster;
 
 namespace Kv.Simulation.Tests.Clients;
 
-/// <summary>Watches all keys, through one member after the other, and goes on each time where it was: it must be told
-/// of each revision once, in order and without a gap, whatever becomes of the members; but for what a compaction
-/// took away before it was told.</summary>
+/// <summary>Watches all keys, switching between members and resuming where it left off. Despite any faults, it must
+/// receive each revision once, in order and without gaps, unless the revision was compacted first.</summary>
 internal sealed class WatchingClient
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(300);
@@ -40,13 +39,13 @@ internal sealed class WatchingClient
         _world.After(Look, Keep);
     }
 
-    /// <summary>The revision that it is to be told of next.</summary>
+    /// <summary>The next expected revision.</summary>
     public long Next { get; private set; } = 2;
 
-    /// <summary>How often compactions were ahead of it.</summary>
+    /// <summary>The number of times the watch was cancelled by a compaction.</summary>
     public int Misses { get; private set; }
 
-    /// <summary>Opens a stream if there is none, and takes another member now and then.</summary>
+    /// <summary>Opens a stream if there is none, and occasionally switches to another member.</summary>
     private void Keep()
     {
         _world.After(Look, Keep);
@@ -80,7 +79,7 @@ internal sealed class WatchingClient
         process.Do(() => stream.Create(new WatchCreate(WatchRange.Of(default, AllKeys), StartRevision: Next)));
     }
 
-    // What a member's thread does that writes to the client.
+    // Simulates the server loop that writes responses to the client.
     private void Drain(MemberProcess process, WatchStream stream)
     {
         while (stream == _stream && stream.TryRead(out WatchOutput? output))
@@ -89,7 +88,7 @@ internal sealed class WatchingClient
             output.WriteTo(encoded);
             WatchResponse response = WatchResponse.Parser.ParseFrom(encoded.WrittenSpan);
 
-            // One connection: nothing overtakes.
+            // Responses on one connection arrive in order.
             TimeSpan arrival = _world.Now + _pace.Draw();
             _lastArrival = arrival > _lastArrival ? arrival : _lastArrival;
             _world.After(_lastArrival - _world.Now, () => OnResponse(process, stream, response));
@@ -125,7 +124,7 @@ internal sealed class WatchingClient
         if (response.CompactRevision < Next)
             throw new SimulationFailedException($"watcher {_number} was sent away at {Next}: {response}");
 
-        // Of the revision that was compacted at, some changes may be gone; of later ones none.
+        // The compact revision itself may be incomplete, so resume after it.
         Misses++;
         Next = response.CompactRevision + 1;
         Close();

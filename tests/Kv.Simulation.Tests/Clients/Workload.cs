@@ -3,8 +3,8 @@ using Kv.Testing.Linearizability;
 
 namespace Kv.Simulation.Tests.Clients;
 
-/// <summary>What a client may think of next: requests of all kinds about a few keys, so that clients get in each
-/// other's way. No value is put twice.</summary>
+/// <summary>Generates random requests of all kinds over a few keys, so that clients conflict. Every value is unique.
+/// </summary>
 internal sealed class Workload(SimulatedWorld world, int client, int keys)
 {
     private const double LongValueChance = 0.2;
@@ -13,7 +13,7 @@ internal sealed class Workload(SimulatedWorld world, int client, int keys)
     private readonly Dictionary<string, StoredValue> _seen = new(StringComparer.Ordinal);
     private int _values;
 
-    /// <summary>The highest revision that was heard of.</summary>
+    /// <summary>The highest revision that this client has seen.</summary>
     public long SeenRevision { get; private set; } = 1;
 
     public static string KeyOf(int number) => $"k{number:00}";
@@ -51,14 +51,14 @@ internal sealed class Workload(SimulatedWorld world, int client, int keys)
 
     public string Key() => KeyOf(world.Random.Next(keys));
 
-    // Mostly short, and now and then so long that it covers sectors of the disk.
+    // Values are usually short, but some span several disk sectors.
     public string Value()
     {
         int length = world.Chance(LongValueChance) ? world.Random.Next(LongValueMost) : 0;
         return $"c{client}.{++_values}".PadRight(length, '-');
     }
 
-    /// <summary>Remembers what was answered, for conditions that may hold.</summary>
+    /// <summary>Remembers the values read, so that later comparisons have a chance of succeeding.</summary>
     public void OnAnswer(Request request, Answer answer)
     {
         SeenRevision = Math.Max(SeenRevision, answer.Revision);
@@ -80,7 +80,7 @@ internal sealed class Workload(SimulatedWorld world, int client, int keys)
         return new Request([new Step.Put(key, Value())]) { If = [condition], Else = [new Step.Get(key)] };
     }
 
-    // Two or more keys that are neighbours.
+    // Two or more adjacent keys.
     private string[] Range()
     {
         int first = world.Random.Next(keys - 1);
@@ -88,7 +88,7 @@ internal sealed class Workload(SimulatedWorld world, int client, int keys)
         return [.. Enumerable.Range(first, count).Select(KeyOf)];
     }
 
-    // Of a key other than that, since no two steps may write one.
+    // Extra steps that write only a different key, because a transaction may not write a key twice.
     private Step[] Other(string key)
     {
         string other = Key();

@@ -1,66 +1,64 @@
 namespace Kv.Simulation.Tests.Faults;
 
-/// <summary>The ways in which the world may be wrong for a while.</summary>
+/// <summary>The kinds of temporary fault that the simulator injects.</summary>
 internal enum FaultKind
 {
-    /// <summary>One host's messages do not reach another; the answers would.</summary>
+    /// <summary>The link between two hosts fails in one direction.</summary>
     CutLink,
 
-    /// <summary>The hosts are parted in two groups.</summary>
+    /// <summary>The hosts are split into two groups.</summary>
     Partition,
 
-    /// <summary>One host, often that of the leader, is alone.</summary>
+    /// <summary>One host, often the leader's, is isolated.</summary>
     Isolation,
 
-    /// <summary>The leader is alone, and its clock is slow: it takes long to notice, and clients still come to
-    /// it.</summary>
+    /// <summary>The leader is isolated from its peers but not from clients. Its clock runs slow, so it takes long to
+    /// step down.</summary>
     DeafLeader,
 
-    /// <summary>Nobody leads for long: whoever is elected is cut off, or loses its power, a moment later.</summary>
+    /// <summary>Each new leader is isolated or loses power shortly after its election.</summary>
     BriefLeaders,
 
-    /// <summary>Whoever is elected is soon not heard any more, after so many messages with entries, and is back before
-    /// long: leaders hold entries that hardly anybody else has, and lead again with these (Raft, figure 8).</summary>
+    /// <summary>Each new leader's outgoing links fail briefly after a few appends. Leaders end up with barely
+    /// replicated entries and can be re-elected with them (Raft paper, figure 8).</summary>
     MutedLeaders,
 
-    /// <summary>Messages are lost, doubled and late everywhere.</summary>
+    /// <summary>All links drop, duplicate and delay messages.</summary>
     BadNetwork,
 
-    /// <summary>The power of one host goes.</summary>
+    /// <summary>One host loses power.</summary>
     Crash,
 
-    /// <summary>The power of several hosts goes at once, perhaps of all.</summary>
+    /// <summary>Several or all hosts lose power at once.</summary>
     MassCrash,
 
-    /// <summary>The power goes in the middle of one of the next changes of the disk.</summary>
+    /// <summary>A host loses power during one of its next disk operations.</summary>
     CrashAtDisk,
 
-    /// <summary>The process ends, and what it wrote stays.</summary>
+    /// <summary>The process is killed. Its written data survives, even if unsynced.</summary>
     Kill,
 
-    /// <summary>The process stands still.</summary>
+    /// <summary>The process is suspended.</summary>
     Pause,
 
     /// <summary>The clock runs fast or slow.</summary>
     SkewedClock,
 
-    /// <summary>Syncs take long.</summary>
+    /// <summary>Syncs are slow.</summary>
     SlowDisk,
 
     /// <summary>The next sync fails.</summary>
     FailedSync,
 
-    /// <summary>There is no room left.</summary>
+    /// <summary>The disk is full.</summary>
     FullDisk,
 
-    // The ones that follow are those of trials alone: see SimulationPlan.
+    // The following faults are used only by the targeted scenarios in SimulationPlan.
 
-    /// <summary>The power of a host goes when it has just noted in its log that there is a snapshot, its own or the
-    /// leader's.</summary>
+    /// <summary>A host loses power just after recording a snapshot, local or received, in its WAL.</summary>
     CrashAtCheckpoint,
 
-    /// <summary>When members are to be changed the leader is parted from the others, together with too few of them,
-    /// after so many messages with entries: perhaps when it knows that the change is decided and they do
-    /// not.</summary>
+    /// <summary>A few appends into a membership change, the leader is partitioned together with a minority. It may know
+    /// that the change is committed while the majority does not.</summary>
     PartingAtChange,
 }

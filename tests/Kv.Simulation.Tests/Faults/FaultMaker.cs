@@ -4,7 +4,7 @@ using Kv.Simulation.Tests.World;
 
 namespace Kv.Simulation.Tests.Faults;
 
-/// <summary>Makes things go wrong, several at a time, and right again after a while.</summary>
+/// <summary>Injects faults, several at a time, and heals each after a while.</summary>
 internal sealed class FaultMaker
 {
     private static readonly TimeSpan ShortLeast = TimeSpan.FromMilliseconds(50);
@@ -37,20 +37,20 @@ internal sealed class FaultMaker
         Plan();
     }
 
-    // Until then no leader is left in peace.
+    // Until this time, every new leader is isolated or crashed.
     private TimeSpan _unrestEnd;
 
-    // The next change of the members is the occasion of a parting.
+    // Whether the next membership change triggers a partition.
     private bool _partsAtChange;
 
-    // Until then each is heard for a few messages only.
+    // Until this time, every new leader is muted after a few messages.
     private TimeSpan _mutingEnd;
 
     public bool IsStopped { get; private set; }
 
     public int Count { get; private set; }
 
-    /// <summary>Makes no more, and ends all there are.</summary>
+    /// <summary>Stops injecting faults and heals the current ones.</summary>
     public void Stop()
     {
         IsStopped = true;
@@ -58,7 +58,7 @@ internal sealed class FaultMaker
         _cluster.Heal();
     }
 
-    /// <summary>Somebody is about to ask for a change of the members.</summary>
+    /// <summary>Called just before a client requests a membership change.</summary>
     public void OnChangeAsked()
     {
         if (IsStopped || !_partsAtChange || _cluster.Hosts.FirstOrDefault(IsLeading) is not { } leader)
@@ -149,7 +149,8 @@ internal sealed class FaultMaker
         }
     }
 
-    // Were two members fewer the majority, these would be one, and the others are one as it is.
+    // The leader's side would be a majority if two members were removed at once. The other side is a majority of the
+    // current membership.
     private void PartWithFew(Host leader)
     {
         Host[] others = [.. _cluster.Hosts.Where(host => host != leader)];
@@ -166,14 +167,14 @@ internal sealed class FaultMaker
         Part([leader]);
     }
 
-    // Whoever leads already, or there would be no election for a long time.
+    // Also disturb the current leader, or there might be no election for a long time.
     private void DisturbLeader()
     {
         if (_cluster.Hosts.FirstOrDefault(IsLeading) is { } leader)
             OnTookOffice(leader.Id);
     }
 
-    // Mostly at once, when it has sent little of what it has, and now and then somewhat later.
+    // Usually strikes at once, before the leader has replicated much, and sometimes a little later.
     private void OnTookOffice(ulong member)
     {
         if (IsStopped || _cluster.Find(member) is not { } leader)
@@ -184,10 +185,10 @@ internal sealed class FaultMaker
             CutShort(leader);
     }
 
-    // Often none at all, so that what it took over and its own first entry are nowhere else.
+    // Often zero, so that the leader's inherited entries and its first own entry reach no other member.
     private int AppendsOfMuted() => _world.Chance(0.5) ? 0 : _world.Random.Next(1, AppendsMost);
 
-    // It still hears the others, mostly.
+    // Cuts the leader's outgoing links, and sometimes its incoming links too.
     private void Mute(Host leader)
     {
         Count++;
@@ -223,7 +224,7 @@ internal sealed class FaultMaker
 
     private static bool IsLeading(Host host) => host.Process is { View.IsLeader: true };
 
-    // Sometimes one way only.
+    // Partitions these hosts from the rest, sometimes in one direction only.
     private void Part(Host[] some)
     {
         var links = new List<(ulong, ulong)>();

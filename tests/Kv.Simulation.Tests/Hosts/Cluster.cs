@@ -5,7 +5,7 @@ using Kv.Testing.Members;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>The hosts of a cluster, those that were there from the beginning and those that came later.</summary>
+/// <summary>All hosts of a simulated cluster, including those added later.</summary>
 internal sealed class Cluster : IDisposable
 {
     private readonly SimulatedWorld _world;
@@ -32,19 +32,20 @@ internal sealed class Cluster : IDisposable
 
     public ClusterRules Rules { get; }
 
-    /// <summary>All hosts whose members have not left.</summary>
+    /// <summary>All hosts whose members have not been removed.</summary>
     public IReadOnlyList<Host> Hosts => [.. _hosts.Values.Where(static host => !host.IsRetired)];
 
-    /// <summary>The lives under way.</summary>
+    /// <summary>The member processes that are currently running.</summary>
     public IReadOnlyList<MemberProcess> Running =>
         [.. Hosts.Select(static host => host.Process).OfType<MemberProcess>()];
 
     public Host? Find(ulong id) => _hosts.GetValueOrDefault(id);
 
-    /// <summary>Makes a host for a member that is to join. It is to be started once the cluster knows of it.</summary>
+    /// <summary>Creates a host for a joining member. Start it after the member has been added to the cluster.
+    /// </summary>
     public Host AddJoiner() => Add(_hosts.Keys.Max() + 1, founders: []);
 
-    /// <summary>Ends everything that is wrong with the world. What was lost stays lost.</summary>
+    /// <summary>Ends all faults. Lost data stays lost.</summary>
     public void Heal()
     {
         Network.Heal();

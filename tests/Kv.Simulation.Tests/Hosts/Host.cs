@@ -8,8 +8,8 @@ using Kv.Testing;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>A machine with a disk and a clock, on which one member lives: life after life, as long as it is part of
-/// the cluster. Whatever ends a life, the next one starts a while later.</summary>
+/// <summary>A simulated machine with a disk and a clock that runs one member. If the process dies, the host restarts it
+/// after a delay, until the member is removed.</summary>
 internal sealed class Host
 {
     public static readonly MemberFiles Files = new("/m.etcd");
@@ -41,7 +41,7 @@ internal sealed class Host
 
     public ulong Id { get; }
 
-    /// <summary>Whom the cluster begins with; none on a host whose member joins.</summary>
+    /// <summary>The initial cluster members; empty if this member joins later.</summary>
     public IReadOnlyList<ClusterMember> Founders { get; }
 
     public HostOptions Options { get; }
@@ -56,16 +56,16 @@ internal sealed class Host
 
     public INetwork Network { get; }
 
-    /// <summary>The life under way, if there is one.</summary>
+    /// <summary>The running process, or null.</summary>
     public MemberProcess? Process { get; private set; }
 
-    /// <summary>Its member has left the cluster, for good.</summary>
+    /// <summary>Whether the member has permanently left the cluster.</summary>
     public bool IsRetired { get; private set; }
 
-    /// <summary>Whether the power goes at the next snapshot that the log is told of.</summary>
+    /// <summary>Whether the host loses power after the next snapshot is recorded in the WAL.</summary>
     public bool CrashesAtCheckpoint { get; set; }
 
-    /// <summary>Whether an error of the disk can be the disk's fault.</summary>
+    /// <summary>Whether the disk has injected a new failure, which would explain an I/O error.</summary>
     public bool HasDiskFailed => Disk.FailureCount > _failuresSeen;
 
     public void Start()
@@ -87,22 +87,22 @@ internal sealed class Host
         }
     }
 
-    /// <summary>The power goes: what was not synced may be lost.</summary>
+    /// <summary>Simulates a power failure. Unsynced data may be lost.</summary>
     public void Crash()
     {
         Kill();
         Disk.Crash();
     }
 
-    /// <summary>The process ends without a word; what it had written stays written.</summary>
+    /// <summary>Kills the process. Its written data survives.</summary>
     public void Kill()
     {
         End();
         _world.After(_world.Between(RestartLeast, RestartMost), Start);
     }
 
-    /// <summary>The disk refused a write or a sync, at which a member ends. What the disk holds then is known only once
-    /// it has been off.</summary>
+    /// <summary>A failed write or sync stops the member. The host is also power-cycled, because only that reveals what
+    /// really reached the disk.</summary>
     public void OnDiskFailed(IOException fault)
     {
         _failuresSeen = Disk.FailureCount;
@@ -110,7 +110,7 @@ internal sealed class Host
         Crash();
     }
 
-    /// <summary>The log has just been told of a snapshot.</summary>
+    /// <summary>Called just after a snapshot is recorded in the WAL.</summary>
     public void OnCheckpoint()
     {
         if (!CrashesAtCheckpoint)
@@ -124,7 +124,7 @@ internal sealed class Host
         });
     }
 
-    /// <summary>Lets a snapshot be taken now, or as late as etcd may.</summary>
+    /// <summary>Takes a snapshot for a follower, either at once or after a delay, as etcd may.</summary>
     public void OnSnapshotWanted(MemberProcess process, Message wanted, Action take)
     {
         if (!Options.SendsSnapshotsLate)
@@ -137,14 +137,14 @@ internal sealed class Host
         process.After(_world.Between(TimeSpan.Zero, LateMost), take);
     }
 
-    /// <summary>Ends for good.</summary>
+    /// <summary>Shuts the host down permanently.</summary>
     public void Retire()
     {
         IsRetired = true;
         End();
     }
 
-    /// <summary>A message of another member.</summary>
+    /// <summary>Delivers a message from another member.</summary>
     public void Receive(Message message)
     {
         if (Process is not { } process || process.Member.Store.Members.IsRemoved(message.From.Value))
@@ -153,8 +153,8 @@ internal sealed class Host
         process.Post(ReplicaEvent.Received(message));
     }
 
-    /// <summary>A snapshot of the leader: its page file gets its name only when it is whole. False if it was not
-    /// taken, for want of a process, or because that ended over it.</summary>
+    /// <summary>Delivers a snapshot from the leader, renaming the page file once it is complete. Returns false if the
+    /// process is not running or dies while receiving it.</summary>
     public bool TryReceive(Message message, byte[] pages)
     {
         if (Process is not { } process)
@@ -197,5 +197,5 @@ internal sealed class Host
     }
 }
 
-/// <summary>Which member lives on a host.</summary>
+/// <summary>Describes the member that a host runs.</summary>
 internal sealed record HostPlan(ulong Id, IReadOnlyList<ClusterMember> Founders, HostOptions Options);

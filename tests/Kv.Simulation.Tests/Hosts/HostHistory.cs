@@ -9,12 +9,12 @@ using Kv.Testing.Members;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>The past of a cluster whose members have different flags, and whose files older programs have written: they
-/// contradict each other about who is a member. It has its own random numbers, so it does not change
-/// the other seeds.</summary>
+/// <summary>Simulates a long-lived cluster. Its members have different flags, and older etcd versions have left
+/// contradictory membership records in their files. It uses a separate random generator, so it does not affect the runs
+/// of other seeds.</summary>
 internal sealed class HostHistory
 {
-    // In one run of so many.
+    // One run in this many has such a history.
     private const int Every = 4;
 
     private const ulong FirstTerm = 1;
@@ -30,22 +30,23 @@ internal sealed class HostHistory
         IsRestored = _random.Next(2) == 0;
     }
 
-    /// <summary>Whether a snapshot of another cluster was restored where these members are.</summary>
+    /// <summary>Whether the members were restored from another cluster's snapshot.</summary>
     public bool IsRestored { get; }
 
     public static HostHistory? Of(int seed) => seed % Every == 1 ? new HostHistory(seed) : null;
 
-    /// <summary>The flag <c>--max-learners</c> of a member.</summary>
+    /// <summary>A member's <c>--max-learners</c> value.</summary>
     public static int LearnersMaxOf(ulong member) => 1 + (int)(member % FlagsApart);
 
-    /// <summary>In seconds, as it follows from <c>--election-timeout</c>.</summary>
+    /// <summary>A member's minimum lease TTL in seconds, which a real node derives from <c>--election-timeout</c>.
+    /// </summary>
     public static long LeaseTtlMinOf(ulong member) => 1 + (long)(member % FlagsApart);
 
     public bool Chance(double probability) => _random.NextDouble() < probability;
 
-    /// <summary>Writes the copies of the membership in a page file as etcd 3.4 and 3.5 may leave them: voters that once
-    /// were learners still are, members of a former cluster are there, and so is its ConfState, or there is
-    /// none.</summary>
+    /// <summary>Makes the membership records in a page file stale, as etcd 3.4 and 3.5 can. Promoted voters are still
+    /// marked as learners, a former cluster's members are listed, and the ConfState is that cluster's or is missing.
+    /// </summary>
     public void MakeStale(IDisk disk, MemberPlan plan)
     {
         if (!disk.FileExists(plan.Files.PageFile) || !Chance(0.5))
@@ -68,8 +69,8 @@ internal sealed class HostHistory
         pages.ForceCommit();
     }
 
-    /// <summary>Makes the files of a member as <c>etcdctl snapshot restore</c> does: the log says who the members are,
-    /// and the page file is that of another cluster.</summary>
+    /// <summary>Creates a member's files as <c>etcdctl snapshot restore</c> does: the WAL has the new membership, and
+    /// the page file comes from another cluster.</summary>
     public static void Restore(IDisk disk, MemberFiles files, ulong id, ulong cluster, IReadOnlyList<ClusterMember> all)
     {
         disk.CreateDirectory(files.Snapshots);

@@ -4,19 +4,19 @@ using Kv.Storage.Log;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>What all members of a cluster are started with.</summary>
-/// <param name="Raft">Its limits; a member puts in its own name and chance.</param>
+/// <summary>The options shared by all members of a cluster.</summary>
+/// <param name="Raft">The Raft options. Each member sets its own ID and random generator.</param>
 internal sealed record HostOptions(
     LogOptions Log, CheckpointOptions Checkpoints, ReplicaOptions Replica, RaftOptions Raft)
 {
-    /// <summary>Whether a snapshot is sent as etcd does it: the message tells of the entries there were when it was
-    /// wanted, and the page file is as it is when it goes, which is later.</summary>
+    /// <summary>Whether snapshots are sent as in etcd, where the page file is read after the message is built and can
+    /// be ahead of the message's index.</summary>
     public bool SendsSnapshotsLate { get; init; }
 
-    /// <summary>Whether a host without a process answers that nothing listens there, as a machine does whose process
-    /// has ended; else it is silent, as a machine without power.</summary>
+    /// <summary>Whether a host whose process has died refuses connections. Otherwise it does not respond, like a
+    /// machine without power.</summary>
     public bool RefusesWhenEnded { get; init; }
 
-    /// <summary>Null if all members have the same flags and made their files themselves.</summary>
+    /// <summary>Null if all members have the same flags and start from fresh files.</summary>
     public HostHistory? History { get; init; }
 }

@@ -6,14 +6,14 @@ using Kv.Testing.Members;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>The leader's care for leases, as a node does it: every half second it revokes those whose time is up, and
-/// it keeps them alive, each once it has proven that it leads.</summary>
+/// <summary>Simulates the leader's lease handling. It serves renewals and revokes expired leases every half second,
+/// confirming its leadership before each.</summary>
 internal sealed class LeaseKeeping(MemberProcess process, AssembledMember member)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(1);
 
-    // Here one clock may be ten times as fast as another.
+    // In the simulation, one clock can run ten times as fast as another.
     private static readonly TimeSpan ProofGoodFor = ElectionTimeout / 10;
 
     private readonly LeadershipProof _proof = new(member.View, process.Host.Clock, ProofGoodFor);
@@ -33,8 +33,8 @@ internal sealed class LeaseKeeping(MemberProcess process, AssembledMember member
         process.After(process.Host.Clock.ToTrue(Interval), Run);
     }
 
-    /// <summary>Keeps a lease alive; the reply is zero if it is gone, and null if this is not the member to
-    /// ask.</summary>
+    /// <summary>Renews a lease. The reply is the TTL, zero if the lease does not exist, or null if the client should
+    /// try another member.</summary>
     public void Renew(long lease, Action<long?> reply) => Prove(term =>
     {
         if (Clock.Renew(lease, term, out long ttl) != LeaseRenewal.NotFound)
@@ -43,7 +43,7 @@ internal sealed class LeaseKeeping(MemberProcess process, AssembledMember member
             process.Edge.Confirm(outcome => reply(outcome == ReadOutcome.Confirmed ? RenewApplied(lease, term) : null));
     });
 
-    // All is applied that was acknowledged before its client asked.
+    // Retries the renewal after a read index, when every acknowledged grant has been applied.
     private long? RenewApplied(long lease, ulong term) => Clock.Renew(lease, term, out long ttl) switch
     {
         LeaseRenewal.Renewed => ttl,

@@ -2,21 +2,21 @@ using Kv.Simulation.Tests.World;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>The way from one host to another.</summary>
-/// <param name="delay">Of a message, usually.</param>
+/// <summary>A one-way network link between two hosts.</summary>
+/// <param name="delay">The typical message latency.</param>
 internal sealed class Link(SimulatedWorld world, TimeSpan delay)
 {
     private readonly Pace _pace = new(world, delay);
 
     public bool IsCut { get; set; }
 
-    /// <summary>How many of the messages get lost, from 0 to 1.</summary>
+    /// <summary>The probability that a message is lost.</summary>
     public double Loss { get; set; }
 
-    /// <summary>How many arrive twice, from 0 to 1.</summary>
+    /// <summary>The probability that a message is delivered twice.</summary>
     public double Doubling { get; set; }
 
-    /// <summary>How many times slower than usual.</summary>
+    /// <summary>The latency multiplier.</summary>
     public double Slowness
     {
         get => _pace.Factor;

@@ -10,8 +10,7 @@ using Request = Kv.Testing.Linearizability.Request;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>What the services of a node do with the requests of clients, without gRPC and without waiting: whoever asks
-/// is called back when the outcome is known.</summary>
+/// <summary>Simulates a node's request handlers, with callbacks instead of gRPC and async.</summary>
 internal sealed class MemberEdge(MemberProcess process, AssembledMember member)
 {
     private const int TxnOperationsMax = 128;
@@ -24,7 +23,7 @@ internal sealed class MemberEdge(MemberProcess process, AssembledMember member)
 
     private ReplyHeader Header => new(MemberPlan.ClusterId, member.Id.Value, member.View.Term);
 
-    /// <summary>Serves a request for keys.</summary>
+    /// <summary>Serves a KV request.</summary>
     public void Serve(Request request, bool isSerializable, Action<Outcome> reply)
     {
         if (request is { If.Count: 0, Then: [var step] })
@@ -35,16 +34,16 @@ internal sealed class MemberEdge(MemberProcess process, AssembledMember member)
             ServeTxn(EtcdMessages.ToMessage(request).ToByteArray(), reply);
     }
 
-    /// <summary>Passes any other request through the log. What comes back is the revision that the answer's header
-    /// would have.</summary>
+    /// <summary>Proposes any other request. The reply carries the revision that the response header would have.
+    /// </summary>
     public void Serve(InternalRaftRequest request, Action<KvError, long> reply)
     {
         request.Header = new RequestHeader { ID = member.Proposer.NextId() };
         Propose(request.ToByteArray(), (error, _) => reply(error, Store.CurrentRevision));
     }
 
-    /// <summary>Keeps a lease alive; the reply is zero if it is gone, and null if this is not the member to
-    /// ask.</summary>
+    /// <summary>Renews a lease. The reply is the TTL, zero if the lease does not exist, or null if the client should
+    /// try another member.</summary>
     public void KeepAlive(long lease, Action<long?> reply) => _leases.Renew(lease, reply);
 
     public void Change(ConfChangeType type, ulong id, byte[] context, Action<KvError> reply)
@@ -56,16 +55,16 @@ internal sealed class MemberEdge(MemberProcess process, AssembledMember member)
             reply(KvError.TooManyRequests);
     }
 
-    /// <summary>Tells who is in the cluster, no older than the question.</summary>
+    /// <summary>Returns the member list through a linearizable read.</summary>
     public void ListMembers(Action<IReadOnlyList<ClusterMember>?> reply) =>
         Confirm(outcome => reply(outcome == ReadOutcome.Confirmed ? member.Store.Members.Members : null));
 
     public void MoveLeader(ulong to) => member.Inbox.Post(ReplicaEvent.Transfer(new NodeId(to)));
 
-    /// <summary>Looks after leases: whose time is up is revoked by the leader.</summary>
+    /// <summary>Runs lease expiry, which revokes expired leases while this member is the leader.</summary>
     public void KeepLeases() => _leases.Run();
 
-    /// <summary>Answers those whose outcome is known by now.</summary>
+    /// <summary>Invokes the callbacks of completed requests.</summary>
     public void Poll()
     {
         for (int index = 0; index < _pending.Count;)
@@ -82,10 +81,9 @@ internal sealed class MemberEdge(MemberProcess process, AssembledMember member)
         }
     }
 
-    /// <summary>Passes an entry through the log.</summary>
     public void Propose(byte[] entry, Action<KvError, Reply> reply)
     {
-        // Never one from the pool: its former outcome may still be about to be told, by a thread of the machine's.
+        // Do not use a pooled proposal: a real thread may still be delivering its previous result.
         var proposal = new Proposal();
         ValueTask<KvError> outcome = member.Proposer.Propose(proposal, entry);
         long round = proposal.Round;
@@ -122,7 +120,7 @@ internal sealed class MemberEdge(MemberProcess process, AssembledMember member)
         }
     }
 
-    // Several neighbouring keys at once.
+    // Reads or deletes a range of adjacent keys.
     private void ServeRange(Request request, bool isSerializable, Action<Outcome> reply)
     {
         if (request.Then[0] is Step.Delete)
@@ -167,7 +165,7 @@ internal sealed class MemberEdge(MemberProcess process, AssembledMember member)
             reply(error == KvError.None ? new Outcome(error, parse(answered.Encoded)) : new Outcome(error)));
     }
 
-    /// <summary>As a node's linearizable reads do: those that come together share one round of asking.</summary>
+    /// <summary>Waits for a read index. As in a real node, concurrent reads share one round.</summary>
     public void Confirm(Action<ReadOutcome> confirmed)
     {
         if (member.View.ReadsLocally)
@@ -185,7 +183,7 @@ internal sealed class MemberEdge(MemberProcess process, AssembledMember member)
         Await(_gathering, confirmed);
     }
 
-    /// <summary>Asks the cluster, for a round of its own.</summary>
+    /// <summary>Starts a ReadIndex round that is not shared with other reads.</summary>
     public void Ask(ReadBatch batch, Action<ReadOutcome> answered)
     {
         member.Inbox.Post(ReplicaEvent.Read(batch));

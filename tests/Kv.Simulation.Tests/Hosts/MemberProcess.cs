@@ -5,13 +5,13 @@ using Kv.Testing.Members;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>One life of a member: from its start on whatever the disk holds to the crash, or the end of the run. Its
-/// threads are lanes of the world; what its loop would do is done a little after anything happened to it.</summary>
+/// <summary>One run of a member's process, from startup until a crash or the end of the simulation. Its threads are
+/// simulated lanes, and its replica loop runs shortly after each event.</summary>
 internal sealed class MemberProcess : Process
 {
     private static readonly TimeSpan UsualStep = TimeSpan.FromMicroseconds(20);
 
-    // A member that was taken out of the cluster serves for so long yet, as in etcd.
+    // As in etcd, a removed member keeps serving for this long.
     private static readonly TimeSpan AfterRemoval = TimeSpan.FromSeconds(1);
 
     private readonly Host _host;
@@ -36,7 +36,7 @@ internal sealed class MemberProcess : Process
         }
         catch
         {
-            End(); // or what its lanes have been given already would be done
+            End(); // discards work already posted to the lanes
             throw;
         }
 
@@ -50,7 +50,7 @@ internal sealed class MemberProcess : Process
 
     public Host Host => _host;
 
-    /// <summary>Whether no lane has anything to do.</summary>
+    /// <summary>Whether all lanes are idle.</summary>
     public bool IsIdle => _lanes.TrueForAll(static lane => lane.IsIdle);
 
     public ReplicaView View => Member.View;
@@ -80,7 +80,7 @@ internal sealed class MemberProcess : Process
     public void Note(TraceKind kind, long first = 0, long second = 0, object? more = null) =>
         World.Trace.Note(World.Now, _host.Id, kind, first, second, more);
 
-    /// <summary>Tells the replica something that came from outside.</summary>
+    /// <summary>Posts an external event to the replica.</summary>
     public void Post(ReplicaEvent happened) => Do(() => Member.Inbox.Post(happened));
 
     protected override void Run(Action work)
@@ -150,7 +150,7 @@ internal sealed class MemberProcess : Process
         _host.Rules.Leases.OnApplied(entries);
     }, (wanted, take) => _host.OnSnapshotWanted(this, wanted, take));
 
-    // What the replica's own thread does when something is in its inbox.
+    // One iteration of the replica loop.
     private void Turn()
     {
         _isTurnPlanned = false;

@@ -3,7 +3,7 @@ using Kv.Replication;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>Stands between a replica and its store and shows what is applied to whoever compares members.</summary>
+/// <summary>Wraps a replica's state machine and reports the applied entries to the invariant checks.</summary>
 internal sealed class ObservedStore(
     IStateMachine store, Action<IReadOnlyList<Entry>> onCommitted, Action<Message, Action> onWanted) : IStateMachine
 {

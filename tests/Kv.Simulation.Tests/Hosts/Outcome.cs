@@ -3,10 +3,10 @@ using Kv.Testing.Linearizability;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>What a member answers to a request for keys.</summary>
+/// <summary>A member's response to a KV request.</summary>
 internal readonly record struct Outcome(KvError Error, Answer? Answer = null)
 {
-    /// <summary>Whether an error leaves open what became of the request.</summary>
+    /// <summary>Whether the error leaves it unknown if the request was applied.</summary>
     public bool IsUnknown => LeavesOpen(Error);
 
     public static bool LeavesOpen(KvError error) => error is KvError.Timeout

@@ -4,8 +4,8 @@ using Kv.Storage.Log;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>The log lane in simulated time: what has gathered is written, and some time later synced and reported, as
-/// <see cref="LogLane"/> does. A crash in between finds it written and not synced.</summary>
+/// <summary>Simulates <see cref="LogLane"/>. It writes a batch, then syncs and reports it after a delay. A crash in
+/// between leaves the batch written but unsynced.</summary>
 internal sealed class SimulatedLog(MemberProcess process, TurnWriter writer, Inbox inbox, Pace sync) : ILog
 {
     private const double EarlyWriteChance = 0.5;
@@ -47,7 +47,7 @@ internal sealed class SimulatedLog(MemberProcess process, TurnWriter writer, Inb
             mustSync |= turn.Output.MustSync;
         }
 
-        // A large write reaches the file before it is synced; let a small one do so too.
+        // Large writes reach the file before the sync. Sometimes make small writes do so too.
         if (process.HasChance(EarlyWriteChance))
             writer.Log.Flush();
         process.After(mustSync ? sync.Draw() : process.Step(), Finish);

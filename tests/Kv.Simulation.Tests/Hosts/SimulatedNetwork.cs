@@ -4,9 +4,9 @@ using Kv.Simulation.Tests.World;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>Carries messages between hosts, each on its own: late, twice, out of order or not at all, as the link it
-/// takes has it. Links have a direction, and each can be cut alone. Never doubled is a proposal: Raft takes it for two
-/// (etcd's too), and counts on connections that double nothing.</summary>
+/// <summary>Carries messages between hosts over one-way links, which can be cut individually. Each message may be
+/// delayed, duplicated, reordered or dropped. Proposals are never duplicated, because Raft (including etcd's) would
+/// apply both copies and relies on the transport to prevent that.</summary>
 internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
 {
     private const double NoticedLossChance = 0.3;
@@ -28,15 +28,16 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
 
     public void Connect(Host host) => _hosts.Add(host.Id, host);
 
-    /// <summary>Lets a member send so many messages with entries to each of the others; before the next one something
-    /// happens.</summary>
+    /// <summary>Lets a member send the given number of appends to each peer, then runs the callback before the next
+    /// append.</summary>
     public void Limit(ulong from, int appends, Action end) => _limits[from] = new AppendLimit(appends, end, []);
 
-    /// <summary>Lets the next snapshot to a member be told of as it was wanted.</summary>
+    /// <summary>Makes the next snapshot message to a member keep the index that Raft requested, even if the page file
+    /// is newer.</summary>
     public void Understate(ulong from, Message wanted) => _understated[(from, wanted.To)] = wanted.Snapshot!;
 
-    /// <summary>Lets all others hear, each time they dial, that nothing listens on this host, until there is a process
-    /// again.</summary>
+    /// <summary>Reports "connection refused" to the other members on every redial until this host's process restarts.
+    /// </summary>
     public void RefuseFor(Host ended) => world.After(Redial, () =>
     {
         if (ended.Process is not null || ended.IsRetired)
@@ -50,7 +51,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
         RefuseFor(ended);
     });
 
-    /// <summary>Ends all that is wrong.</summary>
+    /// <summary>Ends all network faults.</summary>
     public void Heal()
     {
         _limits.Clear();
@@ -110,7 +111,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
         world.Trace.Note(
             world.Now, from, TraceKind.Sent, (long)message.Type, (long)message.Snapshot!.Id.Index, message.To);
 
-        // It takes long, and a connection that breaks on the way breaks all of it.
+        // The transfer time depends on the size, and a connection failure loses the whole snapshot.
         Link link = this[from, message.To.Value];
         TimeSpan time = link.Draw() + TimeSpan.FromSeconds((double)pages.Length / BytesPerSecond);
         world.After(time, () =>
@@ -127,7 +128,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
             ? message.With(new Snapshot(told.Id, told.Conf, message.Snapshot.Data))
             : message;
 
-    // A connection to a process that stands still waits; to one that ends it breaks.
+    // The transfer waits for a paused process, and fails if the process has died.
     private void Deliver(Message message, byte[] pages, Host host)
     {
         if (host.Process is { IsPaused: true })
@@ -136,7 +137,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
             ReportSnapshot(message, host.TryReceive(message, pages));
     }
 
-    // Tells the sender how its snapshot fared.
+    // Reports the result of a snapshot transfer to its sender.
     private void ReportSnapshot(Message message, bool isSuccess) =>
         _hosts[message.From.Value].Process?.Post(ReplicaEvent.SnapshotSent(message.To, isSuccess));
 

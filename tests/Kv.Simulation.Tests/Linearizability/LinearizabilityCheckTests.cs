@@ -6,9 +6,9 @@ namespace Kv.Simulation.Tests.Linearizability;
 [CollectionDefinition(nameof(LinearizabilityCheckTests), DisableParallelization = true)]
 public sealed class LinearizabilityMeasurements;
 
-/// <summary>What the check lets pass and what it does not, by example; <see cref="TriedOrdersTests"/> does the
-/// rest.</summary>
-[Collection(nameof(LinearizabilityCheckTests))] // one of them measures time, and simulations take all processors
+/// <summary>Examples of histories that the checker accepts and rejects. <see cref="TriedOrdersTests"/> covers random
+/// histories.</summary>
+[Collection(nameof(LinearizabilityCheckTests))] // runs alone: one test measures time
 public sealed class LinearizabilityCheckTests
 {
     private readonly History _history = new();
@@ -237,7 +237,7 @@ public sealed class LinearizabilityCheckTests
     [Fact]
     public void A_choice_that_turns_out_wrong_is_taken_back()
     {
-        // The delete has to be at 3 and the second put at 4, though other requests would do for either at first.
+        // The delete must be revision 3 and the second put revision 4, although other requests seem to fit at first.
         Put("a", "1", 10, 20, revision: 2);
         Unanswered(Request.Delete("a"), 30);
         Unanswered(Request.Put("a", "2"), 31);

@@ -2,9 +2,9 @@ using Kv.Testing.Linearizability;
 
 namespace Kv.Simulation.Tests.Linearizability;
 
-/// <summary>Makes histories of clients of a store that is right: each operation happens at one moment between its call
-/// and its return, and some are never answered. On request something is then changed in what was answered, so
-/// that most of these histories are wrong and some, by chance, are not.</summary>
+/// <summary>Generates client histories of a correct store. Each operation takes effect between its call and its return,
+/// and some get no response. Optionally it then corrupts a response, which usually, but not always, makes the history
+/// non-linearizable.</summary>
 internal sealed class RandomHistory(Random random, int clients, int keys)
 {
     private readonly History _history = new();
@@ -22,8 +22,8 @@ internal sealed class RandomHistory(Random random, int clients, int keys)
         return history._history;
     }
 
-    /// <summary>A history without a fault, of any length, such as clients make: values are never put twice, a
-    /// transaction compares the key that it puts, and one request in twenty gets no answer.</summary>
+    /// <summary>Generates a valid, realistic history of any length. Values are unique, transactions compare the key
+    /// they put, and one request in twenty gets no response.</summary>
     public static History MakeSound(Random random, int operations, int clients, int keys)
     {
         var history = new RandomHistory(random, clients, keys) { _isPlain = true };
@@ -155,7 +155,7 @@ internal sealed class RandomHistory(Random random, int clients, int keys)
             case Step.Get get when get.At == _revision:
                 return new StepAnswer(Find(get.Key));
             default:
-                return default; // the past is not kept here: such an answer is often wrong
+                return default; // old revisions are not kept, so this is often wrong
         }
     }
 

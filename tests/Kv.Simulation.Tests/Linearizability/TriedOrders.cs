@@ -2,8 +2,8 @@ using Kv.Testing.Linearizability;
 
 namespace Kv.Simulation.Tests.Linearizability;
 
-/// <summary>Judges a small history by trying every order of its operations on a naive store: slow, and too simple to be
-/// wrong in the way the real check might be.</summary>
+/// <summary>A brute-force linearizability checker that tries every order of a small history on a naive store. It is
+/// slow, but too simple to share the real checker's bugs.</summary>
 internal static class TriedOrders
 {
     public static bool IsLinearizable(History history)
@@ -14,11 +14,11 @@ internal static class TriedOrders
         return Fits(items, [empty], [[]], history.FirstRevision);
     }
 
-    // A read without an answer says nothing, and neither does what did not happen.
+    // Unanswered reads and rejected requests place no constraints on the order.
     private static bool IsOfMeaning(Operation operation) =>
         !operation.IsRefused && (operation.Answer is not null || operation.Request.MayWrite);
 
-    // What the store held at each revision, the first included, and how it changed there.
+    // states holds the store's contents at each revision, including the first. changes holds each revision's events.
     private static bool Fits(
         List<Item> left,
         List<SortedDictionary<string, StoredValue>> states,
@@ -107,7 +107,7 @@ internal static class TriedOrders
                     bool isThere = past.At - first < states.Count;
                     answers.Add(isThere
                         ? new StepAnswer(Find(states[(int)(past.At - first)], past.Key))
-                        : new StepAnswer(Deleted: -1)); // as no answer is
+                        : new StepAnswer(Deleted: -1)); // matches no real response
                     break;
                 case Step.Get get:
                     answers.Add(new StepAnswer(Find(keys, get.Key)));

@@ -3,7 +3,7 @@ using Kv.Testing.Linearizability;
 
 namespace Kv.Simulation.Tests.Linearizability;
 
-/// <summary>The check against its twin that tries every order.</summary>
+/// <summary>Compares the linearizability checker with the brute-force checker.</summary>
 public sealed class TriedOrdersTests
 {
     private const int HistoriesPerSeed = 150;

@@ -2,8 +2,8 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Simulation.Tests.Mutations;
 
-/// <summary>mutations.sh breaks rules by patches, too slowly for every run of the tests. That they still fit what they
-/// break is known here.</summary>
+/// <summary>mutations.sh injects bugs by applying patches, but is too slow for every test run. This test checks only
+/// that the patches still apply.</summary>
 public sealed class MutationTests
 {
     private const int RulesMin = 19;

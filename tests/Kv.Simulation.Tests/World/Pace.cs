@@ -1,13 +1,13 @@
 namespace Kv.Simulation.Tests.World;
 
-/// <summary>How long something takes: mostly about as long as ever, and now and then far longer, as when a disk or a
-/// scheduler has other things to do.</summary>
+/// <summary>Draws random durations. Most are near the usual value, but a few are much longer, as with a busy disk or
+/// scheduler.</summary>
 internal sealed class Pace(SimulatedWorld world, TimeSpan usual)
 {
     private const double HiccupChance = 0.01;
     private const int HiccupTimesMax = 50;
 
-    /// <summary>How many times slower than usual.</summary>
+    /// <summary>The multiplier applied to the usual duration.</summary>
     public double Factor { get; set; } = 1;
 
     public TimeSpan Draw()

@@ -1,7 +1,6 @@
 namespace Kv.Simulation.Tests.World;
 
-/// <summary>Something that runs on a host until it ends: its events wait while it is paused, and are void once it has
-/// ended.</summary>
+/// <summary>A simulated process. Its events are deferred while it is paused, and discarded after it ends.</summary>
 internal abstract class Process(SimulatedWorld world)
 {
     private readonly Queue<Action> _waiting = new();
@@ -12,7 +11,7 @@ internal abstract class Process(SimulatedWorld world)
 
     protected SimulatedWorld World => world;
 
-    /// <summary>Plans something for this process.</summary>
+    /// <summary>Schedules work for this process.</summary>
     public void After(TimeSpan delay, Action work) => world.After(delay, this, work);
 
     public void Do(Action work)
@@ -27,7 +26,7 @@ internal abstract class Process(SimulatedWorld world)
 
     public void Pause() => IsPaused = true;
 
-    /// <summary>Goes on with what has waited, in its order.</summary>
+    /// <summary>Resumes the process and runs the deferred events in order.</summary>
     public void Resume()
     {
         IsPaused = false;
@@ -35,7 +34,7 @@ internal abstract class Process(SimulatedWorld world)
             After(TimeSpan.Zero, work);
     }
 
-    /// <summary>Ends it at once and without a word.</summary>
+    /// <summary>Kills the process without a clean shutdown.</summary>
     public void End()
     {
         if (HasEnded)
@@ -45,7 +44,7 @@ internal abstract class Process(SimulatedWorld world)
         LetGo();
     }
 
-    /// <summary>Does one piece of work, and whatever comes of it.</summary>
+    /// <summary>Runs one work item and handles its effects.</summary>
     protected abstract void Run(Action work);
 
     protected abstract void LetGo();

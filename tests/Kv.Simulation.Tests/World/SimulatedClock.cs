@@ -1,6 +1,6 @@
 namespace Kv.Simulation.Tests.World;
 
-/// <summary>The clock of a host, which may run fast or slow. No two hosts agree on what time it is.</summary>
+/// <summary>A host's clock. Each has a random offset and may run fast or slow.</summary>
 internal sealed class SimulatedClock(SimulatedWorld world) : TimeProvider
 {
     private static readonly DateTimeOffset Beginning = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -11,7 +11,7 @@ internal sealed class SimulatedClock(SimulatedWorld world) : TimeProvider
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    /// <summary>Seconds of this clock in one true second.</summary>
+    /// <summary>The clock's speed relative to simulation time.</summary>
     public double Rate
     {
         get => _rate;
@@ -25,7 +25,7 @@ internal sealed class SimulatedClock(SimulatedWorld world) : TimeProvider
 
     private TimeSpan Shown => _shown + ((world.Now - _since) * _rate);
 
-    /// <summary>How long a stretch of this clock's time truly takes.</summary>
+    /// <summary>Converts a duration on this clock to simulation time.</summary>
     public TimeSpan ToTrue(TimeSpan stretch) => stretch / _rate;
 
     public override long GetTimestamp() => Shown.Ticks;

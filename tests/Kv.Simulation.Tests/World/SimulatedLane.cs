@@ -2,7 +2,7 @@ using Kv.Storage;
 
 namespace Kv.Simulation.Tests.World;
 
-/// <summary>A lane of a process: what is posted is done in order, one piece at a time, each a little later.</summary>
+/// <summary>A simulated lane. It runs posted work in order, with a short delay before each item.</summary>
 internal sealed class SimulatedLane(Process process, Pace pace) : ILane
 {
     private readonly Queue<Action> _waiting = new();

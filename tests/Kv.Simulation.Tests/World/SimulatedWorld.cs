@@ -2,13 +2,12 @@ using Kv.Simulation.Tests.Checks;
 
 namespace Kv.Simulation.Tests.World;
 
-/// <summary>Everything that happens, one thing after the other, in a time of its own: an event may plan others for
-/// later, and the next one happens when the one before has ended, whatever the clock on the wall says. All chance
-/// comes from one seed, and events of one moment happen in the order in which they were planned; so a seed is a
-/// run, to the last bit.</summary>
+/// <summary>A discrete-event scheduler with virtual time. Events run one at a time and can schedule later events. All
+/// randomness comes from one seed, and simultaneous events run in the order they were scheduled, so a seed reproduces a
+/// run exactly.</summary>
 internal sealed class SimulatedWorld(int seed)
 {
-    // Many times what any run needs: one that goes round in circles must end too.
+    // Far more than a normal run needs. It stops runs that livelock.
     private const long EventsMax = 20_000_000;
 
     private readonly PriorityQueue<PlannedEvent, EventTime> _planned = new();
@@ -20,18 +19,19 @@ internal sealed class SimulatedWorld(int seed)
 
     public Trace Trace { get; } = new();
 
-    /// <summary>Since the beginning.</summary>
+    /// <summary>The simulated time since the start of the run.</summary>
     public TimeSpan Now { get; private set; }
 
     public long EventCount { get; private set; }
 
-    /// <summary>Lets something happen that needs no process to be alive for it.</summary>
+    /// <summary>Schedules an event that does not belong to a process.</summary>
     public void After(TimeSpan delay, Action work) => Plan(delay, new PlannedEvent(null, work));
 
-    /// <summary>Lets a process do something: later if it is paused then, and not at all if it has ended.</summary>
+    /// <summary>Schedules work for a process. It is deferred if the process is paused, and dropped if the process has
+    /// ended.</summary>
     public void After(TimeSpan delay, Process process, Action work) => Plan(delay, new PlannedEvent(process, work));
 
-    /// <summary>Lets the next thing happen; false if there is none.</summary>
+    /// <summary>Runs the next event. Returns false if there is none.</summary>
     public bool Step()
     {
         if (!_planned.TryDequeue(out PlannedEvent next, out EventTime time))
@@ -48,7 +48,7 @@ internal sealed class SimulatedWorld(int seed)
         return true;
     }
 
-    /// <summary>Lets everything happen that is due in the next stretch of time.</summary>
+    /// <summary>Advances time by the given amount and runs all events that become due.</summary>
     public void RunFor(TimeSpan time)
     {
         TimeSpan end = Now + time;
@@ -57,8 +57,7 @@ internal sealed class SimulatedWorld(int seed)
         Now = end;
     }
 
-    /// <summary>Runs until something is so, looking after every stretch of time; false if the patience ended first.
-    /// </summary>
+    /// <summary>Runs until the condition holds, checking it at the given interval. Returns false on timeout.</summary>
     public bool RunUntil(Func<bool> isSo, TimeSpan look, TimeSpan patience)
     {
         TimeSpan end = Now + patience;
@@ -72,7 +71,7 @@ internal sealed class SimulatedWorld(int seed)
         return true;
     }
 
-    /// <summary>Any time between the two, by chance.</summary>
+    /// <summary>A random duration within the inclusive range.</summary>
     public TimeSpan Between(TimeSpan least, TimeSpan most) =>
         least + TimeSpan.FromTicks(Random.NextInt64((most - least).Ticks + 1));
 

@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace Kv.Simulation.Tests.World;
 
-/// <summary>What happened: the last lines of it for a reader, and a hash of it all, by which two runs of a seed can be
-/// told to be the same.</summary>
+/// <summary>The event trace of a run. It keeps the last lines for debugging, and a hash of all events for checking
+/// determinism.</summary>
 internal sealed class Trace
 {
     private const int LinesKept = 4096;
@@ -17,8 +17,8 @@ internal sealed class Trace
 
     public long Count => _count;
 
-    /// <summary>Notes that something happened. The numbers enter the hash; what is only for the reader does not, and is
-    /// turned to text only if somebody asks.</summary>
+    /// <summary>Records an event. Only the numbers are hashed. The extra object is for display and is formatted lazily.
+    /// </summary>
     public void Note(TimeSpan at, ulong where, TraceKind kind, long first = 0, long second = 0, object? more = null)
     {
         _lines[_count++ % LinesKept] = new Line(at, where, kind, first, second, more);
@@ -55,7 +55,7 @@ internal sealed class Trace
     }
 }
 
-/// <summary>The kinds of things that happen.</summary>
+/// <summary>The kinds of trace event.</summary>
 internal enum TraceKind : byte
 {
     Fault,

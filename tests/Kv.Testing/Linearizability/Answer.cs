@@ -1,6 +1,6 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>A key as the store holds it. Revisions are those at which it was made, and last put.</summary>
+/// <summary>A key's value with its create revision, mod revision, version and lease.</summary>
 public readonly record struct StoredValue(string Value, long Created, long Modified, long Version, long Lease = 0)
 {
     public override string ToString() =>
@@ -8,15 +8,14 @@ public readonly record struct StoredValue(string Value, long Created, long Modif
         + (Lease != 0 ? $", lease {Lease})" : ")");
 }
 
-/// <summary>What a step was answered: what a get found, null for nothing; how many keys a delete or the end of a lease
-/// took away; nothing for a put.</summary>
+/// <summary>The result of one step. Found is the value that a get returned, or null. Deleted is the number of keys
+/// removed by a delete or a lease's end. A put has no result.</summary>
 public readonly record struct StepAnswer(StoredValue? Found = null, int Deleted = 0);
 
-/// <summary>What a client was answered.</summary>
-/// <param name="Revision">The one in the answer's header: of a request that changed something its own, of any other the
-/// one it saw.</param>
+/// <summary>The response that a client received.</summary>
+/// <param name="Revision">The header revision: the one that a write created, or the one that a read saw.</param>
 /// <param name="Succeeded">Whether the conditions held.</param>
-/// <param name="Steps">One for each step that was taken.</param>
+/// <param name="Steps">One result for each executed step.</param>
 public sealed record Answer(long Revision, bool Succeeded, IReadOnlyList<StepAnswer> Steps)
 {
     public static Answer OfPut(long revision) => new(revision, Succeeded: true, [default]);
@@ -27,7 +26,7 @@ public sealed record Answer(long Revision, bool Succeeded, IReadOnlyList<StepAns
     public static Answer OfGet(long revision, StoredValue? found) =>
         new(revision, Succeeded: true, [new StepAnswer(found)]);
 
-    /// <summary>Whether, by this answer, the request changed something.</summary>
+    /// <summary>Whether this response shows that the request changed the store.</summary>
     public bool IsWrite(Request request)
     {
         IReadOnlyList<Step> taken = Succeeded ? request.Then : request.Else;

@@ -4,7 +4,7 @@ using Mvccpb;
 
 namespace Kv.Testing.Linearizability;
 
-/// <summary>Requests of a history as etcd's messages, and etcd's answers as answers of a history.</summary>
+/// <summary>Converts history requests to etcd messages, and etcd responses to history answers.</summary>
 public static class EtcdMessages
 {
     public static PutRequest ToMessage(Step.Put put) =>
@@ -15,21 +15,21 @@ public static class EtcdMessages
     public static RangeRequest ToMessage(Step.Get get, bool isSerializable = false) =>
         new() { Key = Bytes(get.Key), Revision = get.At, Serializable = isSerializable };
 
-    /// <summary>All keys of a range, which the request reads.</summary>
+    /// <summary>Builds one range read that covers all keys of the request.</summary>
     public static RangeRequest ToRange(Request request, bool isSerializable)
     {
         var keys = request.Then.Select(static step => ((Step.Get)step).Key).ToList();
         return new RangeRequest { Key = Bytes(keys[0]), RangeEnd = After(keys[^1]), Serializable = isSerializable };
     }
 
-    /// <summary>All keys of a range, which the request deletes.</summary>
+    /// <summary>Builds one range delete that covers all keys of the request.</summary>
     public static DeleteRangeRequest ToDeleteRange(Request request)
     {
         var keys = request.Then.Select(static step => ((Step.Delete)step).Key).ToList();
         return new DeleteRangeRequest { Key = Bytes(keys[0]), RangeEnd = After(keys[^1]), PrevKv = true };
     }
 
-    /// <summary>The answer to a range, step by step.</summary>
+    /// <summary>Converts a range response to one result per key.</summary>
     public static Answer ToAnswer(Request request, RangeResponse response)
     {
         var found = response.Kvs.ToDictionary(static kv => kv.Key.ToStringUtf8(), ToStored, StringComparer.Ordinal);
@@ -42,7 +42,7 @@ public static class EtcdMessages
             ]);
     }
 
-    /// <summary>The answer to the deletion of a range, step by step.</summary>
+    /// <summary>Converts a range delete response to one result per key.</summary>
     public static Answer ToAnswer(Request request, DeleteRangeResponse response)
     {
         var deleted = response.PrevKvs.Select(static kv => kv.Key.ToStringUtf8()).ToHashSet(StringComparer.Ordinal);

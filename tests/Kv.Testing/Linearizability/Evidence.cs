@@ -1,15 +1,16 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>What answers and watchers say about single revisions, gathered so that a request without an answer can be
-/// ruled out for a revision without trying. Whoever found a key (made at revision c, put last at m, of version v) at
-/// position p has said:
+/// <summary>Facts about individual revisions, derived from responses and watch events. They rule out unanswered
+/// requests as the source of a revision without a search. For example, a read at revision p that finds a key with
+/// create revision c, mod revision m and version v implies:
 /// <code>
 ///          c                    m                p
 /// ---------|====================|----------------|-----
-///     a put of it     v-2 puts     a put of it,    nothing
-///                     between      with this value
+///      first put    v-2 puts    put of     no change
+///                   between     this value
 /// </code>
-/// and no deletion after c. It only rules out what would fail later.</summary>
+/// It also implies no deletion between c and p. This is only an optimization: the search would reject
+/// the same candidates later.</summary>
 internal sealed class Evidence
 {
     private readonly Dictionary<long, List<(string Key, string Value)>> _putAt = [];
@@ -44,8 +45,8 @@ internal sealed class Evidence
         return evidence;
     }
 
-    /// <summary>The one revision that a request can have made, because what it puts was found there and nobody else put
-    /// it; null if there is none.</summary>
+    /// <summary>Returns the revision that the request must have created, because its unique value was read with that
+    /// mod revision. Returns null if that is not known.</summary>
     public long? PinOf(Request request)
     {
         foreach (Step step in request.Then)
@@ -60,8 +61,8 @@ internal sealed class Evidence
         return null;
     }
 
-    /// <summary>How well a request fits a revision: 0 if it put what was found there, 1 if nothing is known, 2 if what
-    /// it puts was found elsewhere; null if it cannot be the one.</summary>
+    /// <summary>Ranks a request as the source of a revision: 0 if its value was seen at that revision, 1 if nothing is
+    /// known, 2 if its value was seen at another revision. Returns null if it cannot be the source.</summary>
     public int? Rank(Request request, long revision)
     {
         if (_madeAt.TryGetValue(revision, out List<string>? made) && !made.TrueForAll(key => Puts(request, key, null)))
@@ -77,8 +78,8 @@ internal sealed class Evidence
         return 1;
     }
 
-    /// <summary>Equal for requests that can stand for each other at any revision at which both may be: such as put
-    /// different values of one key that nobody ever heard of. Null for one like no other.</summary>
+    /// <summary>Returns a string shared by interchangeable requests, such as puts to the same key whose values were
+    /// never observed. Returns null if the request is unique.</summary>
     public string? LikenessOf(Request request) => (request.If.Count, request.Then) switch
     {
         (0, [Step.Delete delete]) => $"delete {delete.Key}",
@@ -86,7 +87,7 @@ internal sealed class Evidence
         _ => null,
     };
 
-    /// <summary>Whether nothing speaks against these changes at a revision that nobody was answered.</summary>
+    /// <summary>Whether the evidence permits these changes at a revision that has no acknowledged write.</summary>
     public bool Allows(long revision, IReadOnlyList<ObservedChange> changes)
     {
         foreach (ObservedChange change in changes)
@@ -130,7 +131,7 @@ internal sealed class Evidence
             if (taken[step] is not Step.Get get || answer.Steps[step].Found is not { } found)
                 continue;
 
-            // What a writing request reads may be of its own making: it says nothing of others.
+            // A write transaction may read its own writes, so its reads are not evidence about other requests.
             if (isWrite)
                 _mentioned.Add(found.Value);
             else

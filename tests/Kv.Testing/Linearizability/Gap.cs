@@ -1,8 +1,8 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>A revision that nobody was answered, and the requests that may have made it.</summary>
-/// <param name="number">Its place among the gaps.</param>
-/// <param name="candidates">The most likely first, those taken elsewhere included.</param>
+/// <summary>A revision with no acknowledged write, and the unanswered requests that may have created it.</summary>
+/// <param name="number">The index in the list of gaps.</param>
+/// <param name="candidates">Most likely first. Includes requests already assigned to other gaps.</param>
 internal sealed class Gap(
     int number, KeySpaceModel before, IReadOnlyList<Unanswered> candidates, Influence influence)
 {
@@ -16,7 +16,7 @@ internal sealed class Gap(
 
     public IReadOnlyList<Unanswered> Candidates => candidates;
 
-    /// <summary>The next one to be tried.</summary>
+    /// <summary>The index of the next candidate to try.</summary>
     public int Next { get; set; }
 
     public Unanswered? Taken { get; set; }
@@ -25,9 +25,10 @@ internal sealed class Gap(
     public HashSet<string> Touchable => _touchable ??=
         [.. candidates.SelectMany(candidate => influence.WrittenBy(candidate.Operation.Request))];
 
-    /// <summary>Of requests that can stand for each other, that one was tried.</summary>
+    /// <summary>The groups of interchangeable requests from which one request has already been tried.</summary>
     public HashSet<string> Tried { get; } = [];
 
-    /// <summary>The earlier gaps in which another choice might have saved one of those tried here.</summary>
+    /// <summary>The earlier gaps to backtrack to if no request fits this gap. Their choices ruled out its candidates.
+    /// </summary>
     public SortedSet<int> Culprits { get; } = [];
 }

@@ -1,7 +1,7 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>Collects what clients did and saw, to be judged by <see cref="LinearizabilityCheck"/>. Safe from any
-/// thread. A client that gives up waiting just leaves its operation as it is.</summary>
+/// <summary>Records client operations and watch events for <see cref="LinearizabilityCheck"/>. Thread-safe. A client
+/// that times out simply leaves its operation unanswered.</summary>
 public sealed class History
 {
     private readonly Lock _gate = new();
@@ -9,7 +9,7 @@ public sealed class History
     private readonly SortedDictionary<long, Observation> _observations = [];
     private readonly List<EndedLease> _endedLeases = [];
 
-    /// <summary>The revision of the store when nothing was in it: a new store begins with 1.</summary>
+    /// <summary>The revision of the empty store, which is 1 for a new store.</summary>
     public long FirstRevision { get; init; } = 1;
 
     public IReadOnlyList<Operation> Operations => _operations;
@@ -35,7 +35,7 @@ public sealed class History
         }
     }
 
-    /// <summary>To be called only if it is sure that the operation will not happen either.</summary>
+    /// <summary>Marks an operation as rejected. Call this only if it can never take effect.</summary>
     public void Refuse(Operation operation, long now)
     {
         lock (_gate)
@@ -45,17 +45,17 @@ public sealed class History
         }
     }
 
-    /// <summary>Notes what a watcher of all keys was told of a revision. That several watchers are told the same is not
-    /// looked at here: the first counts.</summary>
+    /// <summary>Records the events of a revision, as received by a watcher of all keys. Only the first report is kept;
+    /// reports from different watchers are not compared here.</summary>
     public void Observe(long revision, IReadOnlyList<ObservedChange> changes, long now)
     {
         lock (_gate)
             _observations.TryAdd(revision, new Observation(revision, changes, now));
     }
 
-    /// <summary>Notes that the end of a lease was acknowledged, by an answer with that revision in its header: at the
-    /// latest then its keys are gone. The request itself stays without an answer, since that header does not say
-    /// which revision was its own.</summary>
+    /// <summary>Records that a lease's end was acknowledged, so its keys must be deleted by the response's header
+    /// revision. The request stays unanswered in the history, because the header does not show which revision it
+    /// created.</summary>
     public void EndLease(long lease, long revision, long now)
     {
         lock (_gate)

@@ -1,9 +1,8 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>Puts a history in the order of revisions and compares that with the order of time. An answered write stands
-/// at the revision of its answer, and a read between that revision and the next: so their order is known, and all that
-/// time asks is that nothing stands before what returned before it was called. Where a request without an answer may
-/// stand is bounded the same way.</summary>
+/// <summary>Orders a history by revision and checks that order against real time. An acknowledged write is placed at
+/// its response's revision, and a read between its revision and the next. No operation may be placed before one that
+/// returned before it was called. The same rule gives a lower bound for each unanswered request.</summary>
 internal sealed class HistoryOrder
 {
     private readonly Dictionary<long, Operation> _writes = [];
@@ -13,7 +12,7 @@ internal sealed class HistoryOrder
     private readonly Dictionary<long, List<EndedLease>> _endedLeases = [];
     private readonly List<Unanswered> _unanswered = [];
 
-    // What was seen last: the highest revision that was told to anybody, and by whom.
+    // The highest revision that any client has seen so far, and the operation or observation that saw it.
     private long _floor;
     private object? _floorOf;
 
@@ -22,13 +21,13 @@ internal sealed class HistoryOrder
     /// <summary>The revision at which the store is empty.</summary>
     public long First { get; }
 
-    /// <summary>The highest revision anybody was told of.</summary>
+    /// <summary>The highest revision that any client saw.</summary>
     public long Last { get; private set; }
 
-    /// <summary>What is wrong already; null if nothing is.</summary>
+    /// <summary>A violation found while ordering, or null.</summary>
     public string? Finding { get; private set; }
 
-    /// <summary>Those that may or may not have happened.</summary>
+    /// <summary>The writes that may or may not have taken effect.</summary>
     public IReadOnlyList<Unanswered> UnansweredWrites => _unanswered;
 
     public static HistoryOrder Of(History history)
@@ -79,7 +78,7 @@ internal sealed class HistoryOrder
             Append(_reads, answer.Revision, operation);
     }
 
-    // Calls before returns of the same moment: what touches counts as concurrent.
+    // At equal timestamps, calls sort before returns, so those operations count as concurrent.
     private void FollowTime(History history)
     {
         var moments = new List<(long Time, int Kind, object Subject)>();
@@ -142,8 +141,8 @@ internal sealed class HistoryOrder
     }
 }
 
-/// <summary>A request without an answer that may have written: at a revision above its floor, which had
-/// been told when it was called, or never.</summary>
+/// <summary>A write that got no response. If it took effect, its revision is above Floor, the highest revision that any
+/// client had seen when it was called.</summary>
 internal sealed class Unanswered(Operation operation, long floor, int number)
 {
     public Operation Operation => operation;
@@ -152,6 +151,6 @@ internal sealed class Unanswered(Operation operation, long floor, int number)
 
     public int Number => number;
 
-    /// <summary>The one revision that it can have made, if there is such.</summary>
+    /// <summary>The only revision that it can have created, if that is known.</summary>
     public long? PinnedTo { get; set; }
 }

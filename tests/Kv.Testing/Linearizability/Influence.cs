@@ -1,8 +1,7 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>Tells which requests without an answer could have had a part in what is found wrong with a key: only those
-/// that touch it, or decide by their own conditions whether it is touched, and only since it was last known for
-/// sure.</summary>
+/// <summary>Determines which unanswered requests could have caused a mismatch on a key. They must write the key, or a
+/// key that a conditional write to it depends on, after its state was last known.</summary>
 internal sealed class Influence
 {
     private readonly Dictionary<long, HashSet<string>> _keysOfLeases = [];
@@ -31,7 +30,7 @@ internal sealed class Influence
         return influence;
     }
 
-    /// <summary>The keys that it may write, read or decide by.</summary>
+    /// <summary>The keys that the request may write, read or compare.</summary>
     public HashSet<string> KeysOf(Request request)
     {
         HashSet<string> keys = WrittenBy(request);
@@ -45,7 +44,7 @@ internal sealed class Influence
         return keys;
     }
 
-    /// <summary>The keys that it may write.</summary>
+    /// <summary>The keys that the request may write.</summary>
     public HashSet<string> WrittenBy(Request request)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal);
@@ -68,11 +67,11 @@ internal sealed class Influence
         return keys;
     }
 
-    /// <summary>The keys that ever hung on a lease.</summary>
+    /// <summary>All keys that were ever attached to a lease.</summary>
     public IReadOnlyCollection<string> KeysOf(long lease) => _keysOfLeases.TryGetValue(lease, out var keys) ? keys : [];
 
-    /// <summary>What is wrong with keys at a revision can only be due to writers of one of the keys in the answer,
-    /// after the revision that stands with it.</summary>
+    /// <summary>Returns the keys that could explain a mismatch at a revision. Each key maps to a revision, and only
+    /// writes after that revision matter.</summary>
     public Dictionary<string, long> CausesOf(IEnumerable<string> keys, long revision)
     {
         var causes = new Dictionary<string, long>(StringComparer.Ordinal);
@@ -85,7 +84,8 @@ internal sealed class Influence
             if (!_deciders.TryGetValue(next.Key, out HashSet<string>? deciders))
                 continue;
 
-            // A request that decides by another key did so after this key was known, and by what that was then.
+            // A conditional write to this key ran after the key's last known state, so it depends on the compared keys
+            // from that point on.
             foreach (string decider in deciders)
                 open.Enqueue((decider, KnownBefore(decider, next.Since + 1)));
         }
@@ -130,7 +130,7 @@ internal sealed class Influence
         return known;
     }
 
-    // A lease's end decides by nothing but the keys it takes away.
+    // Only conditions add dependencies. A lease's end depends only on the keys that it deletes.
     private void AddDeciders(Request request)
     {
         if (request.If.Count == 0)

@@ -1,6 +1,6 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>What is known about one key; see <see cref="Evidence"/>.</summary>
+/// <summary>The known facts about one key; see <see cref="Evidence"/>.</summary>
 internal sealed class KeyEvidence
 {
     private readonly List<(long To, long From)> _untouched = [];
@@ -9,10 +9,11 @@ internal sealed class KeyEvidence
     private readonly SortedSet<long> _puts = [];
     private readonly Dictionary<(long Created, long Modified), long> _versions = [];
 
-    /// <summary>A put of it is known to have this revision.</summary>
+    /// <summary>Records that the key was put at this revision.</summary>
     public void AddPut(long revision) => _puts.Add(revision);
 
-    /// <summary>At that position it was last changed at <paramref name="modified"/>.</summary>
+    /// <summary>Records that the key's mod revision was <paramref name="modified"/> when read at the given revision.
+    /// </summary>
     public void AddModified(long position, long modified)
     {
         _puts.Add(modified);
@@ -27,7 +28,7 @@ internal sealed class KeyEvidence
         _versions[(found.Created, found.Modified)] = found.Version;
     }
 
-    /// <summary>To be called when all is added.</summary>
+    /// <summary>Call this after all facts have been added.</summary>
     public void Seal()
     {
         long[] puts = [.. _puts];
@@ -43,8 +44,8 @@ internal sealed class KeyEvidence
         KeepWidest(_accounted);
     }
 
-    /// <summary>Whether nothing known speaks against its being put or deleted at a revision that nobody was
-    /// answered.</summary>
+    /// <summary>Whether the facts permit a put or delete of this key at a revision that has no acknowledged write.
+    /// </summary>
     public bool Allows(long revision, bool isDeletion)
     {
         if (IsInside(_untouched, revision))
@@ -60,7 +61,8 @@ internal sealed class KeyEvidence
         return found >= 0 ? found + 1 : ~found;
     }
 
-    // Of all stretches that end here or later, how far back any goes: then one look tells whether a revision is inside.
+    // Sorts intervals by their end and gives each the lowest start among itself and all later intervals. One binary
+    // search then shows whether a revision is in any interval.
     private static void KeepWidest(List<(long To, long From)> stretches)
     {
         stretches.Sort();
@@ -71,7 +73,7 @@ internal sealed class KeyEvidence
         }
     }
 
-    // A stretch has its end, but not its beginning.
+    // Intervals exclude their start and include their end.
     private static bool IsInside(List<(long To, long From)> stretches, long revision)
     {
         int low = 0;

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 
 namespace Kv.Testing.Linearizability;
 
-/// <summary>The store as its clients may imagine it: keys at a revision, and requests that happen one after the other.
-/// It never changes; a request makes a new one.</summary>
+/// <summary>An immutable sequential model of the store at one revision. Running a request produces a new model.
+/// </summary>
 internal sealed class KeySpaceModel
 {
     private readonly ImmutableDictionary<string, StoredValue> _keys;
@@ -22,8 +22,8 @@ internal sealed class KeySpaceModel
 
     public bool HasKeysOf(long lease) => _keys.Values.Any(stored => stored.Lease == lease);
 
-    /// <summary>What the store is after the request, what it answers, and what watchers are told. One that changes
-    /// nothing leaves the revision as it is. A step that reads the past is answered with nothing.</summary>
+    /// <summary>Returns the new state, the response and the watch events for a request. The revision advances only if
+    /// something changes. A read of an old revision gets an empty result.</summary>
     public ModelStep Run(Request request)
     {
         bool holds = true;
@@ -93,7 +93,7 @@ internal sealed class KeySpaceModel
     }
 }
 
-/// <summary>What became of the model by one request.</summary>
+/// <summary>The result of running one request on the model.</summary>
 internal readonly record struct ModelStep(
     KeySpaceModel After, Answer Answer, IReadOnlyList<ObservedChange> Changes)
 {

@@ -1,12 +1,11 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>Decides whether a history could be that of a store which does one thing at a time, each between its call
-/// and its return (Herlihy and Wing). In general that takes a search over all orders (Wing and Gong); here the
-/// revisions that answers carry give the order away, so that following them once is enough. To be searched for are only
-/// the gaps: revisions that nobody was answered, each made by a request without an answer.
-/// <para>If a choice for a gap turns out wrong by what is later found of a key, the search goes back to the last gap
-/// that had any part in that key, past all others (Prosser's conflict-directed backjumping). So the verdict is exact,
-/// and takes a time that all but follows the length of the history.</para></summary>
+/// <summary>Checks whether a history is linearizable (Herlihy and Wing). In general this requires a search over all
+/// orders (Wing and Gong), but here the revisions in the responses determine the order. Only gaps need a search. A gap
+/// is a revision created by some request that got no response.
+/// <para>If a later read of a key contradicts the choice for a gap, the search jumps back to the last gap that could
+/// affect that key (Prosser's conflict-directed backjumping). The result is exact, and the run time is nearly linear in
+/// the length of the history.</para></summary>
 public sealed class LinearizabilityCheck
 {
     private const int StepsMax = 300_000;
@@ -47,8 +46,8 @@ public sealed class LinearizabilityCheck
         return fits ? Verdict.Linearizable : new Verdict(VerdictKind.Violated, _furthest!.ToString());
     }
 
-    /// <summary>Takes the next revision; if that does not fit, returns the gaps in which another choice may
-    /// help.</summary>
+    /// <summary>Advances by one revision. On a mismatch, returns the gaps where a different choice might help.
+    /// </summary>
     private SortedSet<int>? Step()
     {
         _steps++;
@@ -78,7 +77,7 @@ public sealed class LinearizabilityCheck
         return gap.Culprits;
     }
 
-    // Whatever was chosen since the last of the culprits had no part in it.
+    // Jumps back to the latest gap in the conflict set. Later choices did not contribute to the conflict.
     private bool TryOtherwise(SortedSet<int> culprits)
     {
         while (culprits.Count > 0 && _steps < StepsMax)
@@ -169,7 +168,7 @@ public sealed class LinearizabilityCheck
         return Note(model.Revision, keys, $"a watcher saw '{string.Join(", ", seen.Changes)}' of\n  {by}");
     }
 
-    /// <summary>Compares the model with all that was answered at its revision.</summary>
+    /// <summary>Compares the model with all responses at its revision.</summary>
     private Mismatch? Compare(KeySpaceModel model, Operation? by)
     {
         long revision = model.Revision;
@@ -201,14 +200,15 @@ public sealed class LinearizabilityCheck
         return null;
     }
 
-    // Of requests that fit equally well, the later called first: most that have an effect have it soon.
+    // Among equally ranked requests, try the most recent first, because requests usually take effect soon after the
+    // call.
     private List<Unanswered> CandidatesFor(long revision)
     {
         var ranked = new List<(int Rank, int Age, Unanswered Request)>();
         foreach (Unanswered request in _order.UnansweredWrites)
         {
             if (request.Floor >= revision)
-                break; // called after somebody was told of this revision, as are all that follow
+                break; // this and all later requests started after the revision was seen
             bool isElsewhere = request.PinnedTo is { } pin && pin != revision;
             if (!isElsewhere && _evidence.Rank(request.Operation.Request, revision) is { } rank)
                 ranked.Add((rank, -request.Number, request));
@@ -218,8 +218,8 @@ public sealed class LinearizabilityCheck
         return [.. ranked.Select(static each => each.Request)];
     }
 
-    /// <summary>The gaps, before the one of that number, in which another choice could have made a
-    /// difference.</summary>
+    /// <summary>Returns the gaps before the given one where a different choice could have avoided the mismatch.
+    /// </summary>
     private SortedSet<int> CulpritsOf(Mismatch mismatch, int before)
     {
         var culprits = new SortedSet<int>();
@@ -233,7 +233,7 @@ public sealed class LinearizabilityCheck
         return culprits;
     }
 
-    // What stood in the way furthest on is the best explanation there is.
+    // Keeps the mismatch at the highest revision, which best explains a failure.
     private Mismatch Note(long revision, HashSet<string> keys, string finding)
     {
         var mismatch = new Mismatch(revision, keys, finding);
@@ -242,7 +242,7 @@ public sealed class LinearizabilityCheck
         return mismatch;
     }
 
-    /// <summary>What does not fit, and the keys that would have to be different.</summary>
+    /// <summary>A contradiction between the model and the history, and the keys involved.</summary>
     private sealed record Mismatch(long Revision, HashSet<string> Keys, string Finding)
     {
         public override string ToString() => $"at revision {Revision}, {Finding}";

@@ -1,8 +1,7 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>A request of a client, from its call to its return. Times are of one clock, in any unit. One that has no
-/// answer may have happened at any time after the call, or never. A serializable one is a read that may be answered
-/// from the past.</summary>
+/// <summary>A client request with its call and return times, taken from one clock in any unit. An unanswered operation
+/// may take effect at any time after its call, or never. A serializable read may return stale data.</summary>
 public sealed class Operation(int client, Request request, long called, bool isSerializable)
 {
     public int Client => client;
@@ -13,13 +12,13 @@ public sealed class Operation(int client, Request request, long called, bool isS
 
     public bool IsSerializable => isSerializable;
 
-    /// <summary>Null while it is not known.</summary>
+    /// <summary>The response, or null if none has arrived.</summary>
     public Answer? Answer { get; internal set; }
 
-    /// <summary>When the answer came.</summary>
+    /// <summary>The time at which the response arrived.</summary>
     public long Returned { get; internal set; } = long.MaxValue;
 
-    /// <summary>Whether it is known that it did not happen and never will.</summary>
+    /// <summary>Whether the operation definitely did not, and never will, take effect.</summary>
     public bool IsRefused { get; internal set; }
 
     public override string ToString()
@@ -30,14 +29,14 @@ public sealed class Operation(int client, Request request, long called, bool isS
     }
 }
 
-/// <summary>One change of a revision as a watcher was told it; no value for a deletion.</summary>
+/// <summary>One watch event. The value is null for a deletion.</summary>
 public sealed record ObservedChange(string Key, StoredValue? Value)
 {
     public override string ToString() => Value is { } stored ? $"{Key}={stored}" : $"{Key} deleted";
 }
 
-/// <summary>All changes of a revision, in their order, as a watcher of all keys was told them.</summary>
+/// <summary>All events of one revision, in order, as received by a watcher of all keys.</summary>
 public sealed record Observation(long Revision, IReadOnlyList<ObservedChange> Changes, long SeenAt);
 
-/// <summary>A lease that was acknowledged to have ended, and at which revision at the latest.</summary>
+/// <summary>A lease whose end was acknowledged, and the revision by which it had ended.</summary>
 public sealed record EndedLease(long Lease, long By, long SeenAt);

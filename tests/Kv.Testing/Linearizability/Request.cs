@@ -1,15 +1,15 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>What a client asks of the store, in one form for all: if every condition holds, the steps of
-/// <paramref name="Then"/> are taken, else those of <see cref="Else"/>. A put, a delete or a get is a request without
-/// conditions and with one step. All steps of a request see and make one revision.</summary>
+/// <summary>A client request, expressed as a transaction. If all conditions hold, <paramref name="Then"/> runs,
+/// otherwise <see cref="Else"/>. A put, delete or get has one step and no conditions. All steps run atomically, in one
+/// revision.</summary>
 public sealed record Request(IReadOnlyList<Step> Then)
 {
     public IReadOnlyList<Condition> If { get; init; } = [];
 
     public IReadOnlyList<Step> Else { get; init; } = [];
 
-    /// <summary>Whether it could change anything, whichever way it goes.</summary>
+    /// <summary>Whether either branch can write.</summary>
     public bool MayWrite => Then.Concat(Else).Any(static step => step is not Step.Get);
 
     public static Request Put(string key, string value, long lease = 0) => new([new Step.Put(key, value, lease)]);
@@ -18,8 +18,8 @@ public sealed record Request(IReadOnlyList<Step> Then)
 
     public static Request Get(string key) => new([new Step.Get(key)]);
 
-    /// <summary>Whether it is a range, read or deleted at once: the keys of the steps are all that may be between the
-    /// first and the last of them.</summary>
+    /// <summary>Whether this is a range read or range delete. The steps then list every key that can exist in the
+    /// range.</summary>
     public bool IsRange { get; private init; }
 
     public static Request GetRange(IReadOnlyList<string> keys) =>
@@ -31,7 +31,7 @@ public sealed record Request(IReadOnlyList<Step> Then)
     /// <summary>Reads a key as it was at an earlier revision.</summary>
     public static Request GetAt(string key, long revision) => new([new Step.Get(key, revision)]);
 
-    /// <summary>Ends a lease, by revoking it or because its time ran out: its keys go in one revision.</summary>
+    /// <summary>A lease's revocation or expiry, which deletes its keys in one revision.</summary>
     public static Request EndLease(long lease) => new([new Step.EndLease(lease)]);
 
     public override string ToString()
@@ -61,7 +61,7 @@ public abstract record Step
         public override string ToString() => $"delete {Key}";
     }
 
-    /// <param name="At">The revision to read at; 0 for the current one. Other than 0 only in a request of this one
+    /// <param name="At">The revision to read, or 0 for the current one. Must be 0 unless this is the request's only
     /// step.</param>
     public sealed record Get(string Key, long At = 0) : Step
     {
@@ -74,7 +74,7 @@ public abstract record Step
     }
 }
 
-/// <summary>What a condition looks at.</summary>
+/// <summary>The key property that a condition compares.</summary>
 public enum ConditionTarget
 {
     Version,
@@ -83,8 +83,8 @@ public enum ConditionTarget
     Value,
 }
 
-/// <summary>That a property of a key equals something. A key that is not there has zero in all its numbers, and no
-/// value equals its.</summary>
+/// <summary>An equality comparison on a key. For a missing key, all numbers are zero and every value comparison fails.
+/// </summary>
 public sealed record Condition(string Key, ConditionTarget Target, long Number = 0, string Value = "")
 {
     public static Condition Modified(string key, long revision) => new(key, ConditionTarget.Modified, revision);

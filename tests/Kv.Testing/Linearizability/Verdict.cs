@@ -1,7 +1,7 @@
 namespace Kv.Testing.Linearizability;
 
-/// <summary>What a check found.</summary>
-/// <param name="Finding">Why not, for a reader; empty if all is well.</param>
+/// <summary>The result of a linearizability check.</summary>
+/// <param name="Finding">A description of the violation; empty if there is none.</param>
 public sealed record Verdict(VerdictKind Kind, string Finding = "")
 {
     public static Verdict Linearizable { get; } = new(VerdictKind.Linearizable);
@@ -14,7 +14,6 @@ public enum VerdictKind
     Linearizable,
     Violated,
 
-    /// <summary>There were too many ways in which it might have happened, and those that were tried do not
-    /// fit.</summary>
+    /// <summary>The search reached its step limit without finding a valid order.</summary>
     Undecided,
 }

@@ -8,8 +8,8 @@ using Kv.Store.Watching;
 
 namespace Kv.Testing.Members;
 
-/// <summary>A whole member from its files to its watchers, wired as a node wires it, but for what the plan puts in
-/// the place of threads and sockets. It does nothing until <see cref="Replica"/> is told something.</summary>
+/// <summary>A complete member, wired like a real node but with the plan's substitutes for threads and sockets. It does
+/// nothing until events are passed to <see cref="Replica"/>.</summary>
 public sealed class AssembledMember : IDisposable
 {
     private readonly LogWriter _log;
@@ -69,11 +69,11 @@ public sealed class AssembledMember : IDisposable
 
     public Proposer Proposer { get; }
 
-    /// <summary>Whether it has applied its own removal from the cluster.</summary>
+    /// <summary>Whether the member has applied its own removal from the cluster.</summary>
     public bool IsRemoved { get; private set; }
 
-    /// <summary>Starts a member on what the disk holds; makes a new one if that is nothing.</summary>
-    /// <param name="wrap">May stand between the replica and its store.</param>
+    /// <summary>Starts a member from the data on the disk, or creates a new member if there is none.</summary>
+    /// <param name="wrap">Optionally wraps the state machine that the replica uses.</param>
     public static AssembledMember Open(
         IDisk disk, MemberPlan plan, Func<IStateMachine, IStateMachine>? wrap = null)
     {
@@ -105,7 +105,7 @@ public sealed class AssembledMember : IDisposable
     public static ConfChange ToChange(ClusterMember member) =>
         new(0, ConfChangeType.AddNode, new NodeId(member.Id), MemberJson.Encode(member));
 
-    /// <summary>Lets go of the files, as a process does that ends without a word.</summary>
+    /// <summary>Closes the files without a clean shutdown, like a killed process.</summary>
     public void Dispose()
     {
         _log.Dispose();

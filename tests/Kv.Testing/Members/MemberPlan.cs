@@ -7,9 +7,9 @@ using Kv.Store;
 
 namespace Kv.Testing.Members;
 
-/// <summary>How a member is put together, and with what in the place of threads and sockets.</summary>
-/// <param name="Id">Of a member that is new; one that was started before knows its own.</param>
-/// <param name="Founders">Whom the cluster begins with; none if the member joins one that is there.</param>
+/// <summary>The settings of a test member, including its substitutes for threads and sockets.</summary>
+/// <param name="Id">The ID of a new member. An existing member reads its ID from disk.</param>
+/// <param name="Founders">The initial cluster members; empty if this member joins an existing cluster.</param>
 public sealed record MemberPlan(ulong Id, IReadOnlyList<ClusterMember> Founders)
 {
     public const ulong ClusterId = 7;
@@ -29,29 +29,29 @@ public sealed record MemberPlan(ulong Id, IReadOnlyList<ClusterMember> Founders)
     public ReplicaOptions Replica { get; init; } = new(
         TimeSpan.FromMilliseconds(100), RequestTicksMax: 70, ReadRetryTicks: 5, CatchUpEntries: 5);
 
-    /// <summary>The limits of Raft; its id and its chance are the member's.</summary>
+    /// <summary>The Raft options. The member sets its own ID and random generator.</summary>
     public RaftOptions Raft { get; init; } = new() { Id = NodeId.None, Random = new Random(1) };
 
-    /// <summary>What a shorter lease is raised to, in seconds: nothing by default, so that leases end within a
-    /// test.</summary>
+    /// <summary>The minimum lease TTL in seconds. The default is low so that leases can expire within a test.
+    /// </summary>
     public long LeaseTtlMin { get; init; } = 1;
 
     /// <summary>Called before the member opens its page file.</summary>
     public Action<Kv.Storage.IDisk, MemberPlan>? OpeningPages { get; init; }
 
-    /// <summary>Draws election timeouts.</summary>
+    /// <summary>The source of random election timeouts.</summary>
     public Random Random { get; init; } = new(1);
 
-    /// <summary>The clock on the wall. No two lives of a member may begin in the same millisecond, since the numbers
-    /// of their requests come from it.</summary>
+    /// <summary>The wall clock. Request IDs derive from it, so a member must not start twice in the same millisecond.
+    /// </summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>A founder or a joiner, as the cluster knows it.</summary>
+    /// <summary>The membership record of the test member with this ID.</summary>
     public static ClusterMember Member(ulong id) =>
         new(id, [$"http://127.0.0.{id}:2380"], IsLearner: false, $"m{id}", ClientUrls: []);
 }
 
-/// <summary>Where a member's work is done.</summary>
-/// <param name="Log">Makes the lane that owns the write-ahead log.</param>
+/// <summary>The lanes that run a member's work.</summary>
+/// <param name="Log">Creates the lane that owns the write-ahead log.</param>
 public sealed record MemberLanes(
     ILane Apply, ILane Commit, ILane Compaction, ILane Watch, Func<TurnWriter, Inbox, ILog> Log);

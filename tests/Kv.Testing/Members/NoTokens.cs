@@ -2,7 +2,7 @@ using Kv.Store;
 
 namespace Kv.Testing.Members;
 
-/// <summary>The tokens of a member that nobody logs in to.</summary>
+/// <summary>A token store stub for members that have no logins.</summary>
 public sealed class NoTokens : ITokens
 {
     public void Add(string token, string userName)

@@ -4,10 +4,10 @@ using Kv.Store.Leases;
 
 namespace Kv.Testing.Members;
 
-/// <summary>All parts of a store, as a node puts them together over a page file.</summary>
+/// <summary>Builds all parts of a store over a page file, as a node does.</summary>
 public static class WholeStore
 {
-    /// <param name="ttlMin">What shorter leases are raised to, in seconds.</param>
+    /// <param name="ttlMin">The minimum lease TTL, in seconds.</param>
     public static StoreParts Open(Backend backend, ILane compaction, ITokens tokens, long ttlMin)
     {
         var leases = new LeaseBook(backend, ttlMin);

@@ -3,10 +3,10 @@ using System.Globalization;
 
 namespace Kv.Testing;
 
-/// <summary>A span that was exported.</summary>
-/// <param name="ParentId">Empty for the first of a trace.</param>
-/// <param name="Kind">1 is of something internal, 2 of what a server does.</param>
-/// <param name="StatusCode">2 is an error.</param>
+/// <summary>An exported span.</summary>
+/// <param name="ParentId">Empty for a root span.</param>
+/// <param name="Kind">1 for internal, 2 for server.</param>
+/// <param name="StatusCode">2 means error.</param>
 public sealed record CollectedSpan(
     string TraceId, string SpanId, string ParentId, string Name, int Kind, ulong Start, ulong End, int StatusCode)
 {
@@ -14,15 +14,15 @@ public sealed record CollectedSpan(
 
     public required IReadOnlyDictionary<string, string> Resource { get; init; }
 
-    /// <summary>Their names.</summary>
+    /// <summary>The names of the span's events.</summary>
     public required IReadOnlyList<string> Events { get; init; }
 
     public override string ToString() =>
         $"{Name} {TraceId[..8]}/{SpanId[..8]} under {ParentId} [{string.Join(' ', Tags)}]";
 }
 
-/// <summary>A number that was exported.</summary>
-/// <param name="Value">Of a histogram, how many it has counted.</param>
+/// <summary>An exported metric data point.</summary>
+/// <param name="Value">For a histogram, the number of observations.</param>
 public sealed record CollectedPoint(
     string Metric,
     IReadOnlyDictionary<string, string> Tags,
@@ -33,11 +33,12 @@ public sealed record CollectedPoint(
     public CollectedHistogram? Histogram { get; init; }
 }
 
-/// <summary>A histogram that was exported, since when its process exports.</summary>
-/// <param name="Counts">One more than there are bounds; each without those of the buckets below.</param>
+/// <summary>An exported histogram, covering the time since export began.</summary>
+/// <param name="Counts">The non-cumulative count of each bucket. There is one more count than there are bounds.
+/// </param>
 public sealed record CollectedHistogram(double Sum, IReadOnlyList<double> Bounds, IReadOnlyList<ulong> Counts);
 
-/// <summary>Reads requests of OTLP by the field numbers that opentelemetry-proto publishes.</summary>
+/// <summary>Parses OTLP requests using the field numbers from opentelemetry-proto.</summary>
 public static class OtlpBody
 {
     public static IEnumerable<CollectedSpan> Spans(ReadOnlyMemory<byte> request) =>
@@ -87,7 +88,7 @@ public static class OtlpBody
         };
     }
 
-    // Numbers of a fixed width come packed into one field, or as a field for each.
+    // Repeated fixed-width numbers may be packed or unpacked.
     private static CollectedHistogram Histogram(IReadOnlyList<OtlpField> fields) => new(
         fields.FirstOrDefault(field => field.Number == 5).Floating,
         [.. Numbers(fields, 7).Select(BitConverter.UInt64BitsToDouble)],

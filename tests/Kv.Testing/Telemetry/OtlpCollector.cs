@@ -3,20 +3,20 @@ using System.Net.Sockets;
 
 namespace Kv.Testing;
 
-/// <summary>What a collector does with requests.</summary>
+/// <summary>How the test collector responds to requests.</summary>
 public enum CollectorMood
 {
-    /// <summary>It takes them.</summary>
+    /// <summary>Accepts requests.</summary>
     Taking,
 
-    /// <summary>It answers 500.</summary>
+    /// <summary>Responds with 500.</summary>
     Failing,
 
-    /// <summary>It does not answer at all.</summary>
+    /// <summary>Never responds.</summary>
     Hanging,
 }
 
-/// <summary>A collector of OTLP over HTTP that keeps all that it is sent, and can behave badly.</summary>
+/// <summary>An OTLP/HTTP collector that records everything it receives and can simulate failures.</summary>
 public sealed class OtlpCollector : IAsyncDisposable
 {
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(60);
@@ -40,10 +40,10 @@ public sealed class OtlpCollector : IAsyncDisposable
         _serving = ServeAsync();
     }
 
-    /// <summary>For OTEL_EXPORTER_OTLP_ENDPOINT.</summary>
+    /// <summary>The value for OTEL_EXPORTER_OTLP_ENDPOINT.</summary>
     public Uri Url { get; }
 
-    /// <summary>How many requests have come.</summary>
+    /// <summary>The number of requests received.</summary>
     public int Requests
     {
         get
@@ -71,7 +71,7 @@ public sealed class OtlpCollector : IAsyncDisposable
         }
     }
 
-    /// <summary>What came with the requests, as <c>name: value</c>, names in small letters.</summary>
+    /// <summary>The received headers as <c>name: value</c>, with lower-case names.</summary>
     public IReadOnlyList<string> Headers
     {
         get
@@ -81,11 +81,11 @@ public sealed class OtlpCollector : IAsyncDisposable
         }
     }
 
-    /// <param name="address">"host:port"; one that is free if null.</param>
+    /// <param name="address">The listen address as "host:port", or null for a free one.</param>
     public static OtlpCollector Start(CollectorMood mood = CollectorMood.Taking, string? address = null) =>
         new(address ?? FreeAddress(), mood);
 
-    /// <summary>Where nobody listens.</summary>
+    /// <summary>Returns an address with no listener.</summary>
     public static string FreeAddress()
     {
         int process = Environment.ProcessId;
@@ -95,7 +95,7 @@ public sealed class OtlpCollector : IAsyncDisposable
         return probe.LocalEndpoint.ToString()!;
     }
 
-    /// <summary>Whether bytes have come, in any request.</summary>
+    /// <summary>Whether any request body contained these bytes.</summary>
     public bool HasSeen(ReadOnlySpan<byte> bytes)
     {
         lock (_gate)
@@ -110,7 +110,8 @@ public sealed class OtlpCollector : IAsyncDisposable
         return false;
     }
 
-    /// <summary>Waits until what has come is enough; throws with all of it when it never is.</summary>
+    /// <summary>Waits until the received data satisfies the condition. On timeout, throws an exception that lists the
+    /// data.</summary>
     public async Task WaitForAsync(Func<OtlpCollector, bool> isEnough)
     {
         DateTime end = DateTime.UtcNow + WaitMax;
@@ -167,7 +168,7 @@ public sealed class OtlpCollector : IAsyncDisposable
         await context.Request.InputStream.CopyToAsync(body);
         Keep(context.Request, body.ToArray());
         if (_mood == CollectorMood.Hanging)
-            return; // the context is left as it is, and with it the request
+            return; // leave the request open without a response
         context.Response.StatusCode = _mood == CollectorMood.Failing ? 500 : 200;
         context.Response.Close();
     }

@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Kv.Testing;
 
-/// <summary>One field of a protobuf message, as the wire has it: what is in it is for who knows the message.</summary>
-/// <param name="Number">Of the field.</param>
-/// <param name="Scalar">Of a varint or of a fixed number of bytes.</param>
-/// <param name="Bytes">Of a string, of bytes or of a message.</param>
+/// <summary>One raw protobuf field. The caller interprets it according to the message's schema.</summary>
+/// <param name="Number">The field number.</param>
+/// <param name="Scalar">The value of a varint or fixed-width field.</param>
+/// <param name="Bytes">The content of a string, bytes or message field.</param>
 public readonly record struct OtlpField(int Number, ulong Scalar, ReadOnlyMemory<byte> Bytes)
 {
     private const int WireBits = 3;

@@ -9,7 +9,7 @@ public static class CallInvokerExtensions
         return new InterceptingCallInvoker(invoker, interceptor);
     }
 
-    /// <summary>The first of the interceptors sees a call first.</summary>
+    /// <summary>Adds interceptors, which run in the order given.</summary>
     public static CallInvoker Intercept(this CallInvoker invoker, params Interceptor[] interceptors)
     {
         ArgumentNullException.ThrowIfNull(interceptors);

@@ -1,6 +1,7 @@
 namespace Grpc.Core.Interceptors;
 
-/// <summary>Which method is called, and how; what an interceptor may change before it lets the call go on.</summary>
+/// <summary>The method, host and options of a call. An interceptor may replace them before it continues the call.
+/// </summary>
 public readonly struct ClientInterceptorContext<TRequest, TResponse>(
     Method<TRequest, TResponse> method,
     string? host,

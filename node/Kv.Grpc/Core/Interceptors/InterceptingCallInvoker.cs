@@ -1,6 +1,6 @@
 namespace Grpc.Core.Interceptors;
 
-/// <summary>Makes the calls of another invoker, each through an interceptor.</summary>
+/// <summary>Wraps an invoker and passes each call through an interceptor.</summary>
 internal sealed class InterceptingCallInvoker(CallInvoker inner, Interceptor interceptor) : CallInvoker
 {
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(

@@ -1,6 +1,6 @@
 namespace Grpc.Core.Interceptors;
 
-/// <summary>Passes the methods of a service on, each behind an interceptor.</summary>
+/// <summary>Wraps each method of a service in an interceptor and adds it to another service definition.</summary>
 internal sealed class InterceptingServiceBinder(ServerServiceDefinition.Builder target, Interceptor interceptor)
     : ServiceBinderBase
 {

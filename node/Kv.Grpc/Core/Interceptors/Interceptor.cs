@@ -1,7 +1,7 @@
 namespace Grpc.Core.Interceptors;
 
-/// <summary>Stands between clients and their channel, or between a server and its methods: sees each call, and lets it
-/// go on by calling its continuation, once, never, or again. What is not overridden goes on as it is.</summary>
+/// <summary>Intercepts calls on the client or on the server. An override may invoke the continuation once, several
+/// times or not at all. By default calls pass through unchanged.</summary>
 public abstract class Interceptor
 {
     public delegate TResponse BlockingUnaryCallContinuation<TRequest, TResponse>(

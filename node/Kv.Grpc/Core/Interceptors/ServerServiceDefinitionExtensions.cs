@@ -2,7 +2,7 @@ namespace Grpc.Core.Interceptors;
 
 public static class ServerServiceDefinitionExtensions
 {
-    /// <summary>The same service behind an interceptor.</summary>
+    /// <summary>Returns the service wrapped in an interceptor.</summary>
     public static ServerServiceDefinition Intercept(
         this ServerServiceDefinition serverServiceDefinition,
         Interceptor interceptor)
@@ -14,7 +14,7 @@ public static class ServerServiceDefinitionExtensions
         return builder.Build();
     }
 
-    /// <summary>The first of the interceptors sees a call first.</summary>
+    /// <summary>Adds interceptors, which run in the order given.</summary>
     public static ServerServiceDefinition Intercept(
         this ServerServiceDefinition serverServiceDefinition,
         params Interceptor[] interceptors)

@@ -6,12 +6,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Peers.Inbound;
 
-/// <summary>What every request of Raft's is asked first: is its sender of this cluster, and of a version that goes with
-/// ours?</summary>
+/// <summary>The first check on every Raft request: the sender must be in this cluster and run a compatible version.
+/// </summary>
 internal sealed class Handshake(IPeerMember member, PeerTransport transport, ILogger log)
 {
-    /// <summary>False if the request is answered herewith: by a refusal, or, as etcd does where it cannot read a
-    /// version, by closing the connection.</summary>
+    /// <summary>Returns false if the request is rejected. If a version cannot be parsed, it closes the connection
+    /// instead of returning an error response, as etcd does.</summary>
     public bool TryPass(PlainHttpCall call, out PlainAnswer? refusal)
     {
         IHeaderDictionary headers = call.RequestHeaders;
@@ -42,7 +42,7 @@ internal sealed class Handshake(IPeerMember member, PeerTransport transport, ILo
         }
     }
 
-    /// <summary>Makes it possible to answer the sender if it is a stranger.</summary>
+    /// <summary>Registers an unknown sender's URLs so that this member can reply to it.</summary>
     public void Meet(PlainHttpCall call)
     {
         if (PeerHeaders.TryParseId(call.RequestHeaders[PeerHeaders.From].ToString(), out NodeId from))

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Peers.Inbound;
 
-/// <summary>What followers pass on about leases, whose clocks only the leader has.</summary>
+/// <summary>Handles lease requests that followers forward, because only the leader tracks lease expiry.</summary>
 internal sealed class LeaseRequests(IPeerMember member)
 {
     private const string Protobuf = "application/protobuf";
@@ -24,7 +24,7 @@ internal sealed class LeaseRequests(IPeerMember member)
             : Of(new LeaseKeepAliveResponse { ID = request.ID, TTL = answer.Value });
     }
 
-    /// <summary>Null if the request got no answer but the end of its connection.</summary>
+    /// <summary>Returns null if the connection was aborted without a response.</summary>
     public async ValueTask<PlainAnswer?> TimeToLiveAsync(PlainHttpCall call)
     {
         (LeaseInternalRequest? request, PlainAnswer? refusal) = await ReadAsync(call, LeaseInternalRequest.Parser);
@@ -41,7 +41,7 @@ internal sealed class LeaseRequests(IPeerMember member)
         if (answer.IsRefused)
             return PlainAnswer.Refuse(answer.Status, answer.Error);
         LeaseTimeToLiveResponse life = answer.Value!;
-        life.Header ??= new ResponseHeader(); // there, and empty
+        life.Header ??= new ResponseHeader(); // the header must be present, even if empty
         return Of(new LeaseInternalResponse { LeaseTimeToLiveResponse = life });
     }
 

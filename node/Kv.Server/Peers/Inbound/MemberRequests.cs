@@ -10,7 +10,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Peers.Inbound;
 
-/// <summary>What members ask each other beside Raft: who is in the cluster, and whether the stores are alike.</summary>
+/// <summary>Handles non-Raft peer requests, such as the member list and the store hash.</summary>
 internal sealed class MemberRequests(IPeerMember member, TimeProvider time)
 {
     public const string PromotePrefix = "/members/promote/";
@@ -75,7 +75,7 @@ internal sealed class MemberRequests(IPeerMember member, TimeProvider time)
             : answer;
     }
 
-    /// <summary>By any method.</summary>
+    /// <summary>Accepts any HTTP method.</summary>
     public PlainAnswer Probe()
     {
         string now = time.GetUtcNow().UtcDateTime.ToString(
@@ -112,7 +112,7 @@ internal sealed class MemberRequests(IPeerMember member, TimeProvider time)
         }
     }
 
-    // As Go does, without what is zero.
+    // Omits zero values, as Go does.
     private static string ToJson(in PeerHash hash)
     {
         var fields = new JsonObject();

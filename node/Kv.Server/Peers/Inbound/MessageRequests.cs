@@ -8,10 +8,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Peers.Inbound;
 
-/// <summary><c>POST /raft</c>: one message.</summary>
+/// <summary>Handles <c>POST /raft</c>, which carries one Raft message.</summary>
 internal sealed class MessageRequests(IPeerMember member, PeerTransport transport, Handshake handshake)
 {
-    /// <summary>Null if the request was answered otherwise.</summary>
+    /// <summary>Returns null if the request has already been answered or aborted.</summary>
     public async ValueTask<PlainAnswer?> AnswerAsync(PlainHttpCall call)
     {
         if (!HttpMethods.IsPost(call.Method))
@@ -33,7 +33,7 @@ internal sealed class MessageRequests(IPeerMember member, PeerTransport transpor
         return WithCluster(PeerSite.NoContent());
     }
 
-    /// <summary>Null if there is too much of it.</summary>
+    /// <summary>Reads the whole body. Returns null if it is too large.</summary>
     private async ValueTask<byte[]?> ReadAsync(PlainHttpCall call)
     {
         using var reader = new PatientReader(call, transport.Options.ReadTimeout);
@@ -53,7 +53,8 @@ internal sealed class MessageRequests(IPeerMember member, PeerTransport transpor
         }
     }
 
-    /// <summary>What etcd does with a message that is not for it: says so and drops the connection.</summary>
+    /// <summary>Sends an error and closes the connection, as etcd does for a message addressed to another member.
+    /// </summary>
     private async ValueTask BreakOffAsync(PlainHttpCall call)
     {
         PlainAnswer answer = WithCluster(
@@ -61,7 +62,8 @@ internal sealed class MessageRequests(IPeerMember member, PeerTransport transpor
         PeerSite.WriteHead(call, answer);
         await call.ResponseBody.WriteAsync(answer.Body, call.Cancelled);
 
-        // Kestrel, too, closes the connection without an end of the response, once what was written has left.
+        // Throwing makes Kestrel flush the written data and then close the connection without ending the response, like
+        // etcd.
         throw new BadHttpRequestException("error processing raft message", answer.Status);
     }
 

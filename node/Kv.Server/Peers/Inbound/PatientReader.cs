@@ -3,13 +3,13 @@ using Kv.Grpc;
 
 namespace Kv.Server.Peers.Inbound;
 
-/// <summary>Reads the body of a request, whose sender must not be silent for too long.</summary>
+/// <summary>Reads a request body with an idle timeout.</summary>
 internal sealed class PatientReader(PlainHttpCall call, TimeSpan patience) : IDisposable
 {
     private readonly CancellationTokenSource _patience =
         CancellationTokenSource.CreateLinkedTokenSource(call.Cancelled);
 
-    /// <exception cref="OperationCanceledException">The sender was silent for too long, or has gone.</exception>
+    /// <exception cref="OperationCanceledException">The read timed out or the sender disconnected.</exception>
     public async ValueTask<ReadResult> ReadAsync()
     {
         if (call.RequestBody.TryRead(out ReadResult there))

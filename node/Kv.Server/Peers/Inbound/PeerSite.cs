@@ -5,17 +5,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Peers.Inbound;
 
-/// <summary>All that is served on peer URLs; paths, checks and answers are etcd's.
+/// <summary>Routes requests on peer URLs. Paths, checks and responses match etcd's.
 /// <code>
-/// POST /raft                        one message
-/// GET  /raft/stream/msgapp/ID       the stream of entries to the peer ID
+/// POST /raft                        one Raft message
+/// GET  /raft/stream/msgapp/ID       the stream of entries to peer ID
 /// GET  /raft/stream/message/ID      the stream of all other messages
-/// POST /raft/snapshot               a message with the store behind it
-///      /raft/probing                whether this member lives, and its clock
-/// GET  /members                     the members
-/// POST /members/promote/ID          make a learner a voter
+/// POST /raft/snapshot               a snapshot message followed by the page file
+///      /raft/probing                liveness and the current time
+/// GET  /members                     the member list
+/// POST /members/promote/ID          promote a learner
 /// GET  /members/hashkv              the hash of the store
-/// POST /leases, /leases/internal    keep a lease alive, tell of it
+/// POST /leases, /leases/internal    renew a lease, query its TTL
 /// GET  /downgrade/enabled, /version
 /// </code></summary>
 internal sealed class PeerSite
@@ -59,7 +59,7 @@ internal sealed class PeerSite
         }
         catch (OperationCanceledException)
         {
-            call.Abort(); // the peer has gone, or was silent for too long
+            call.Abort(); // the peer disconnected or timed out
             return;
         }
 
@@ -73,7 +73,7 @@ internal sealed class PeerSite
             await call.ResponseBody.WriteAsync(answer.Body, call.Cancelled);
     }
 
-    /// <summary>Null if the request is answered already.</summary>
+    /// <summary>Returns null if the request has already been answered.</summary>
     private async ValueTask<PlainAnswer?> FindAnswerAsync(PlainHttpCall call)
     {
         return call.Path switch
@@ -96,7 +96,7 @@ internal sealed class PeerSite
         };
     }
 
-    // As Go's servers do for the path of a directory.
+    // Redirects to the path with a trailing slash, as Go's HTTP server does.
     private static PlainAnswer Redirect(PlainHttpCall call, string to)
     {
         bool isRead = HttpMethods.IsGet(call.Method) || HttpMethods.IsHead(call.Method);

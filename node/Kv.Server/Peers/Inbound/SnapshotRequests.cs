@@ -9,15 +9,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Peers.Inbound;
 
-/// <summary><c>POST /raft/snapshot</c>: a message with the whole store behind it, which goes to the disk as it
-/// comes.</summary>
+/// <summary>Handles <c>POST /raft/snapshot</c>. The body is a Raft message followed by the page file, which is streamed
+/// to disk.</summary>
 internal sealed class SnapshotRequests(
     IPeerMember member, PeerTransport transport, ISnapshotSink sink, Handshake handshake, ILogger log)
 {
     private readonly SlotCount _slots = new(transport.Options.IncomingSnapshotsMax);
     private readonly TimeProvider _time = transport.Options.Time;
 
-    /// <summary>Null if the request was answered otherwise.</summary>
+    /// <summary>Returns null if the request has already been answered or aborted.</summary>
     public async ValueTask<PlainAnswer?> AnswerAsync(PlainHttpCall call)
     {
         if (!HttpMethods.IsPost(call.Method))
@@ -45,7 +45,7 @@ internal sealed class SnapshotRequests(
                 "failed to decode raft message (the message has no snapshot)");
         }
 
-        // Asked before the disk is filled for nothing.
+        // Check the message first, to avoid writing a snapshot to disk only to reject it.
         Admission admission = transport.Intake.Judge(message);
         if (admission != Admission.Admitted)
         {
@@ -109,7 +109,7 @@ internal sealed class SnapshotRequests(
         }
     }
 
-    /// <summary>Takes the message off the front of the body, or says in Go's words why there is none.</summary>
+    /// <summary>Reads the Raft message at the start of the body. On failure, returns Go's error text.</summary>
     private static async ValueTask<(Message? Message, string Fault)> ReadMessageAsync(PatientReader reader)
     {
         while (true)

@@ -7,13 +7,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Peers.Inbound;
 
-/// <summary><c>GET /raft/stream/KIND/ID</c>: a peer, whose id that is, wants to hear what there is for it. The response
-/// ends only with the connection.</summary>
+/// <summary>Handles <c>GET /raft/stream/KIND/ID</c>, which peer ID opens to receive this member's messages. The
+/// response lasts until the connection closes.</summary>
 internal sealed class StreamRequests(IPeerMember member, PeerTransport transport, Handshake handshake, ILogger log)
 {
     public const string Prefix = "/raft/stream/";
 
-    /// <summary>Null if the request was answered by a stream.</summary>
+    /// <summary>Returns null if the request was served as a stream.</summary>
     public async ValueTask<PlainAnswer?> AnswerAsync(PlainHttpCall call)
     {
         if (!HttpMethods.IsGet(call.Method))
@@ -31,7 +31,7 @@ internal sealed class StreamRequests(IPeerMember member, PeerTransport transport
         }
         finally
         {
-            call.Abort(); // a stream has no end, so none may be written
+            call.Abort(); // the response must not end with a normal final chunk
         }
 
         return null;
@@ -81,7 +81,7 @@ internal sealed class StreamRequests(IPeerMember member, PeerTransport transport
         return PlainAnswer.Refuse(StatusCodes.Status412PreconditionFailed, "to field mismatch");
     }
 
-    // A dialler that is not told a version takes the peer for one too old to have streams.
+    // Without the version header, the dialling peer would assume that this member is too old to support streams.
     private PlainAnswer WithIdentity(PlainAnswer answer) =>
         answer.With(PeerHeaders.ClusterId, PeerHeaders.ToText(member.ClusterId))
             .With(PeerHeaders.Version, member.Versions.Server);

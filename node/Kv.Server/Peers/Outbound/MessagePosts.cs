@@ -6,7 +6,8 @@ using Kv.Server.Peers.Wire;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>Sends messages one by one, a few at a time, to a peer with which there is no stream.</summary>
+/// <summary>Sends each message as a separate POST when there is no stream to the peer, like etcd's pipeline. A few
+/// requests run in parallel.</summary>
 internal sealed class MessagePosts(PeerScope peer)
 {
     private const string Path = "/raft";
@@ -17,7 +18,7 @@ internal sealed class MessagePosts(PeerScope peer)
     private readonly Channel<Message> _queue = Channel.CreateBounded<Message>(
         new BoundedChannelOptions(peer.Options.PostQueueMax) { FullMode = BoundedChannelFullMode.Wait });
 
-    /// <summary>False if too many wait.</summary>
+    /// <summary>Returns false if the queue is full.</summary>
     public bool TrySend(Message message) => _queue.Writer.TryWrite(message);
 
     /// <summary>Runs until stopped.</summary>

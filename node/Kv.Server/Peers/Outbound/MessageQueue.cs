@@ -3,8 +3,9 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>Messages on their way to one stream. Any thread adds, one task takes all there is at once; the busier the
-/// stream, the larger the batches. Waiting and waking allocate nothing, and who adds never runs what waits.</summary>
+/// <summary>The outgoing queue of one stream. Any thread can enqueue, and a single consumer takes all messages at once,
+/// so batches grow with load. Waiting does not allocate, and the consumer never runs inline on a producer's thread.
+/// </summary>
 internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadPoolWorkItem
 {
     private const int Initial = 16;
@@ -36,7 +37,7 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
         return QueueOutcome.Added;
     }
 
-    /// <summary>The link is to say something, whether there is anything to say or not.</summary>
+    /// <summary>Requests a link heartbeat, waking the consumer even if the queue is empty.</summary>
     public void AskHeartbeat()
     {
         bool wakes;
@@ -49,7 +50,7 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
         Wake(wakes);
     }
 
-    /// <summary>Nothing is taken in any more; who waits is told.</summary>
+    /// <summary>Rejects further messages and wakes the consumer.</summary>
     public void Close()
     {
         bool wakes;
@@ -62,7 +63,7 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
         Wake(wakes);
     }
 
-    /// <summary>Returns when there is something to take, or the queue is closed. One at a time.</summary>
+    /// <summary>Waits until there is work or the queue is closed. Only one waiter is allowed.</summary>
     public ValueTask WaitAsync()
     {
         lock (_gate)
@@ -75,8 +76,8 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
         }
     }
 
-    /// <summary>Trades the buffer for one with all the messages, of which there are <paramref name="count"/>; false if
-    /// the queue is closed, and these are the last.</summary>
+    /// <summary>Swaps the buffer for one that holds all <paramref name="count"/> queued messages. Returns false if the
+    /// queue is closed and these are the last messages.</summary>
     public bool Take(ref Message[] buffer, out int count, out bool isHeartbeatDue)
     {
         lock (_gate)

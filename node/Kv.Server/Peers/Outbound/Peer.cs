@@ -2,14 +2,14 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>Another member, and all the ways there are to it.
+/// <summary>Another member and the connections to it. Each message takes the first available route:
 /// <code>
-///            append ──► stream "msgapp"  ─┐
-///   Send ──► others ──► stream "message" ─┤ the peer dials these; appends take the second where the first is missing
-///              else ──► posts             ┘ and everything is posted where both are
-///          snapshot ──► a request of its own
+///   append   ──► stream "msgapp" ──► stream "message" ──► POST
+///   others   ──► stream "message" ──► POST
+///   snapshot ──► a separate request
 /// </code>
-/// What does not fit into its queue is dropped, and Raft is told so: it repeats what matters.</summary>
+/// The peer dials both streams. If a queue is full, the message is dropped and reported to Raft, which
+/// resends it if necessary.</summary>
 internal sealed class Peer : IAsyncDisposable
 {
     private readonly PeerScope _scope;

@@ -2,13 +2,13 @@ using System.Net;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>What peers answer to what is posted to them.</summary>
+/// <summary>Interprets peers' responses to POST requests.</summary>
 internal static class PeerAnswers
 {
     private const int ErrorBytesMax = 4096;
 
-    /// <summary>Null if the peer took it, else what it said. Notices when it says that this member was
-    /// removed.</summary>
+    /// <summary>Returns null if the peer accepted the request, otherwise its error. Also detects a response saying that
+    /// this member was removed.</summary>
     public static async Task<string?> FindFaultAsync(
         HttpResponseMessage response, PeerScope peer, CancellationToken cancelled)
     {
@@ -19,7 +19,7 @@ internal static class PeerAnswers
         return $"http status {(int)response.StatusCode}: {await ReadErrorAsync(response, cancelled)}";
     }
 
-    /// <summary>The text of an error, as much of it as there is any sense in, without the line's end.</summary>
+    /// <summary>Reads an error body, up to a size limit and without the trailing newline.</summary>
     public static async Task<string> ReadErrorAsync(HttpResponseMessage response, CancellationToken cancelled)
     {
         byte[] text = new byte[ErrorBytesMax];

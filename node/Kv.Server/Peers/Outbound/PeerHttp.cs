@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>Speaks HTTP/1.1 with peers, as etcd's members do.</summary>
+/// <summary>The HTTP client for peers. It uses HTTP/1.1, as etcd does.</summary>
 internal sealed class PeerHttp : IDisposable
 {
     private const int TcpKeepAliveSeconds = 30;
@@ -25,7 +25,7 @@ internal sealed class PeerHttp : IDisposable
         _http = new HttpMessageInvoker(CreateSockets(options.DialTimeout, options.Tls));
     }
 
-    /// <summary>A request that says who asks.</summary>
+    /// <summary>Creates a request with this member's identity headers.</summary>
     public HttpRequestMessage Create(HttpMethod method, Uri peer, string path)
     {
         HttpRequestMessage request = CreateNameless(method, peer, path);
@@ -34,7 +34,7 @@ internal sealed class PeerHttp : IDisposable
         return request;
     }
 
-    /// <summary>A request that does not.</summary>
+    /// <summary>Creates a request without identity headers.</summary>
     public static HttpRequestMessage CreateNameless(HttpMethod method, Uri peer, string path) =>
         new(method, new Uri(peer, path))
         {
@@ -42,15 +42,15 @@ internal sealed class PeerHttp : IDisposable
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
         };
 
-    /// <summary>Returns when the head of the response has come.</summary>
-    /// <exception cref="HttpRequestException">The peer could not be reached, or answers no HTTP.</exception>
-    /// <exception cref="OperationCanceledException">Cancelled, or connecting took too long.</exception>
+    /// <summary>Sends a request and returns once the response headers have arrived.</summary>
+    /// <exception cref="HttpRequestException">The peer is unreachable or its response is not valid HTTP.</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled or the connect timed out.</exception>
     public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancelled) =>
         _http.SendAsync(request, cancelled);
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>A way to peers that are spoken with by TLS if their URL says so.</summary>
+    /// <summary>Creates a handler for peer connections, which uses TLS for https URLs.</summary>
     public static SocketsHttpHandler CreateSockets(
         TimeSpan dialTimeout, Func<string, SslClientAuthenticationOptions>? tls) => new()
         {
@@ -60,7 +60,7 @@ internal sealed class PeerHttp : IDisposable
             UseCookies = false,
             AllowAutoRedirect = false,
             ActivityHeadersPropagator = null,
-            MaxResponseDrainSize = 0, // a stream that is given up has no end to wait for
+            MaxResponseDrainSize = 0, // a stream never ends, so do not try to drain it
             PlaintextStreamFilter = static (context, _) =>
                 ValueTask.FromResult<Stream>(new ReadAheadStream(context.PlaintextStream)),
         };
@@ -74,7 +74,8 @@ internal sealed class PeerHttp : IDisposable
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, TcpKeepAliveSeconds);
     }
 
-    // A handler would ask once for all connections; so the handshake is done here, which it then leaves to us.
+    // SocketsHttpHandler uses fixed TLS options for all connections, but certificates can change. So the handshake is
+    // done here, and the handler skips its own.
     private static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context,
         Func<string, SslClientAuthenticationOptions>? tls,
@@ -97,7 +98,7 @@ internal sealed class PeerHttp : IDisposable
         }
     }
 
-    // Beside what it does by itself, so that a peer whose power failed is found out on a connection without traffic.
+    // Adds TCP keep-alive to the default connect, so that an idle connection detects a peer that lost power.
     private static async ValueTask<Stream> ConnectAsync(EndPoint peer, CancellationToken cancelled)
     {
         Socket socket = peer is UnixDomainSocketEndPoint

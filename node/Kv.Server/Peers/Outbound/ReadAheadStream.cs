@@ -1,7 +1,7 @@
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>Reads from the socket in large pieces. The HTTP client reads a chunked response in pieces of 4 KiB, which
-/// on a stream of entries would be one call of the kernel for each; so it is given these from memory.</summary>
+/// <summary>Buffers socket reads. HttpClient reads a chunked response 4 KiB at a time, which would otherwise cost one
+/// system call per 4 KiB of entries.</summary>
 internal sealed class ReadAheadStream(Stream inner) : ForwardStream
 {
     private const int BufferBytes = 64 * 1024;

@@ -2,9 +2,9 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>One that speaks to this member but is none that it knows. Mostly it is this one that is behind: it has just
-/// joined and has not come to the entry that names the other, which it must answer to get there. So it can be
-/// answered, by posts; streams are for members.</summary>
+/// <summary>A sender that is not in this member's member list. Usually this member has just joined and must reply to
+/// the sender in order to receive the entry that adds it. Replies are sent by POST, because streams are only for known
+/// members.</summary>
 internal sealed class Remote : IAsyncDisposable
 {
     private readonly PeerScope _scope;

@@ -4,13 +4,14 @@ using System.Text.Json;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>Measures the way to a peer and back, and how far its clock is from ours. Decides nothing.</summary>
+/// <summary>Measures the round-trip time and clock drift to a peer. The results are used only for metrics and logs.
+/// </summary>
 internal sealed class RoundTripProbe(PeerScope peer)
 {
     private const string Path = "/raft/probing";
     private const int AnswerBytesMax = 1024;
 
-    // How much of a new measurement goes into the average, as in TCP.
+    // The weight of a new sample in the moving average, as in TCP.
     private const double NewShare = 0.125;
 
     private static readonly TimeSpan DriftMax = TimeSpan.FromSeconds(1);

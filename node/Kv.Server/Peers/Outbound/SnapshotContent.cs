@@ -6,12 +6,12 @@ using Kv.Server.Peers.Wire;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>The body of a snapshot's request. However large the store is, one buffer of it is in memory.
+/// <summary>The body of a snapshot request. Only one buffer is in memory, regardless of the store's size.
 /// <code>
 /// 0           8
 /// | length BE | raftpb.Message of type snapshot | page file, to the end of the body |
 /// </code>
-/// Its length is said beforehand, so that the other side has no chunks to take apart.</summary>
+/// It sets Content-Length, so the receiver does not have to decode chunked encoding.</summary>
 internal sealed class SnapshotContent : HttpContent
 {
     private const int PieceBytes = 256 * 1024;
@@ -20,7 +20,7 @@ internal sealed class SnapshotContent : HttpContent
     private readonly ReadOnlyMemory<byte> _head;
     private readonly Action<bool> _progressed;
 
-    /// <param name="progressed">Told after each piece that the connection took, and whether that was the last.</param>
+    /// <param name="progressed">Called after each chunk is written, with true for the last one.</param>
     public SnapshotContent(IOutgoingSnapshot snapshot, MessageStyle style, Action<bool> progressed)
     {
         _snapshot = snapshot;

@@ -3,8 +3,8 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>Sends the store to one peer.</summary>
-/// <param name="slots">Of the whole transport: how many snapshots may be under way.</param>
+/// <summary>Sends snapshots to one peer.</summary>
+/// <param name="slots">Limits concurrent snapshot transfers across all peers.</param>
 internal sealed class SnapshotPosts(PeerScope peer, SlotCount slots)
 {
     private const string Path = "/raft/snapshot";
@@ -12,7 +12,8 @@ internal sealed class SnapshotPosts(PeerScope peer, SlotCount slots)
     private readonly TaskSet _sending = new();
     private readonly TimeProvider _time = peer.Options.Time;
 
-    /// <summary>Begins to send, and disposes of it in the end; Raft is told how it ended.</summary>
+    /// <summary>Starts sending in the background. At the end, disposes the snapshot and reports the result to Raft.
+    /// </summary>
     public void Send(IOutgoingSnapshot snapshot, CancellationToken stop)
     {
         if (slots.TryTake())

@@ -8,8 +8,7 @@ using Kv.Server.Peers.Wire;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>Keeps one of the peer's streams open: dials it, takes in what it writes, and dials again when that
-/// ends.</summary>
+/// <summary>Dials one of a peer's streams, reads its messages, and reconnects when the stream ends.</summary>
 internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatchedLink
 {
     private const int BufferBytes = 64 * 1024;
@@ -105,7 +104,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatched
         }
     }
 
-    /// <summary>What is wrong with the answer; null if nothing.</summary>
+    /// <summary>Returns the error in the response, or null if the stream was accepted.</summary>
     private async Task<string?> FindFaultAsync(HttpResponseMessage response, CancellationToken cancelled)
     {
         if (!HasStream(response))
@@ -125,7 +124,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatched
         }
     }
 
-    // A peer that is older than this one must say so: the streams of before 2.1 were others.
+    // The peer must report version 2.1 or later, because older versions used a different stream protocol.
     private static bool HasStream(HttpResponseMessage response)
     {
         bool isSaid = response.Headers.TryGetValues(PeerHeaders.Version, out IEnumerable<string>? values);
@@ -134,7 +133,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatched
             && version >= PeerVersion.FirstWithStreams;
     }
 
-    /// <summary>Returns why it ended.</summary>
+    /// <summary>Reads until the stream ends and returns the reason.</summary>
     private async Task<string> ReceiveAsync(Stream stream, CancellationToken stop)
     {
         IStreamDecoder decoder = kind.CreateDecoder(peer.Transport.Member.Id, peer.Id);
@@ -165,7 +164,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatched
         }
     }
 
-    /// <summary>Passes on every message that is whole; false if one is none.</summary>
+    /// <summary>Delivers all complete messages. Returns false if a frame is malformed.</summary>
     private bool TryTake(IStreamDecoder decoder, ref ReadOnlySequence<byte> received)
     {
         long before = received.Length;

@@ -3,8 +3,8 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>One stream to a peer, over all the connections that it takes in its life. The peer dials; while it does
-/// not, there is no stream.</summary>
+/// <summary>One outgoing stream to a peer, across reconnects. The peer opens the connection, so the stream is available
+/// only while the peer is connected.</summary>
 internal sealed class StreamSender(PeerScope peer, StreamKind kind)
 {
     private readonly Lock _gate = new();
@@ -13,17 +13,17 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
 
     public bool IsAttached => _session is not null;
 
-    /// <summary>Closed where there is no stream.</summary>
+    /// <summary>Returns Closed if the peer is not connected.</summary>
     public QueueOutcome TrySend(Message message) => _session?.TrySend(message) ?? QueueOutcome.Closed;
 
-    /// <summary>Serves a connection of the peer until it ends. One before it is given up: the peer would not have
-    /// dialled again if that still worked.</summary>
-    /// <param name="abort">Breaks the connection.</param>
+    /// <summary>Serves a peer's connection until it ends. Any previous connection is closed, because the peer only
+    /// reconnects if that one has failed.</summary>
+    /// <param name="abort">Aborts the connection.</param>
     public async Task ServeAsync(PipeWriter output, Action abort, CancellationToken disconnected)
     {
         var session = new StreamSession(peer, kind, abort);
 
-        // Before anybody can write on it: a stream that is not watched could be stuck for ever.
+        // Register for timeout checks before any write, or a blocked write could hang forever.
         peer.Transport.Watch.Add(session);
         try
         {
@@ -35,7 +35,7 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
         }
     }
 
-    /// <summary>Ends the stream, for good.</summary>
+    /// <summary>Closes the stream permanently.</summary>
     public void Close(string reason)
     {
         StreamSession? session;

@@ -4,12 +4,12 @@ using Kv.Server.Peers.Wire;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>One stream while one connection of the peer's holds it: what is queued for it is written in batches, each
-/// with one flush.</summary>
-/// <param name="abort">Breaks the connection, so that a write that is stuck ends.</param>
+/// <summary>One connection of an outgoing stream. It writes queued messages in batches and flushes once per batch.
+/// </summary>
+/// <param name="abort">Aborts the connection, which ends a blocked write.</param>
 internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abort) : IWatchedLink
 {
-    // What may be written before the connection must have taken it.
+    // A large batch is flushed early after this many bytes.
     private const long UnflushedBytesMax = 256 * 1024;
 
     private readonly MessageQueue _queue = new(peer.Options.StreamQueueMax);
@@ -20,13 +20,13 @@ internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abor
     private int _ticks;
     private volatile string _reason = "the peer closed the stream";
 
-    /// <summary>Why it ended, for the log.</summary>
+    /// <summary>Why the session ended, for logging.</summary>
     public string Reason => _reason;
 
     public QueueOutcome TrySend(Message message) => _queue.TryAdd(message);
 
-    /// <summary>Writes until the connection ends or <see cref="Close"/> is called. What could not be written is
-    /// lost.</summary>
+    /// <summary>Writes until the connection ends or <see cref="Close"/> is called. Unsent messages are dropped.
+    /// </summary>
     public async Task RunAsync(PipeWriter output, CancellationToken disconnected)
     {
         Message[] batch = [];
@@ -56,7 +56,7 @@ internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abor
         }
     }
 
-    /// <summary>Ends it, also in the midst of a write.</summary>
+    /// <summary>Ends the session, interrupting any write in progress.</summary>
     public void Close(string reason)
     {
         _reason = reason;
@@ -86,7 +86,7 @@ internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abor
         return _unflushed == 0 || await FlushAsync(output);
     }
 
-    // False if the peer has gone.
+    // Returns false if the peer has disconnected.
     private async ValueTask<bool> FlushAsync(PipeWriter output)
     {
         long bytes = _unflushed;

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>What all parts of the transport share.</summary>
+/// <summary>State shared by all parts of the transport.</summary>
 internal sealed class TransportScope(IPeerMember member, PeerTransportOptions options, ILogger log) : IDisposable
 {
     private int _isRemoved;
@@ -20,7 +20,7 @@ internal sealed class TransportScope(IPeerMember member, PeerTransportOptions op
 
     public LinkWatch Watch { get; } = new(options.ReadTimeout, options.Time);
 
-    /// <summary>A peer answered that this member is one no more.</summary>
+    /// <summary>Called when a peer responds that this member was removed from the cluster.</summary>
     public void OnRemoved(NodeId peer)
     {
         if (Interlocked.Exchange(ref _isRemoved, 1) != 0)
@@ -36,7 +36,7 @@ internal sealed class TransportScope(IPeerMember member, PeerTransportOptions op
     }
 }
 
-/// <summary>What all parts share that have to do with one peer.</summary>
+/// <summary>State shared by all connections to one peer.</summary>
 internal sealed class PeerScope(NodeId id, IEnumerable<string> urls, TransportScope transport)
 {
     public NodeId Id => id;

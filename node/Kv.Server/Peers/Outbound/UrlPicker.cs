@@ -1,6 +1,6 @@
 namespace Kv.Server.Peers.Outbound;
 
-/// <summary>Which of a peer's URLs to use: the last that worked.</summary>
+/// <summary>Picks one of a peer's URLs and keeps using it until it fails.</summary>
 internal sealed class UrlPicker
 {
     private readonly Lock _gate = new();
@@ -9,14 +9,14 @@ internal sealed class UrlPicker
 
     public UrlPicker(IEnumerable<string> urls) => _urls = Parse(urls);
 
-    /// <summary>Null if the peer has none that could be used.</summary>
+    /// <summary>Returns null if the peer has no usable URL.</summary>
     public Uri? Pick()
     {
         lock (_gate)
             return _urls.Length == 0 ? null : _urls[_picked];
     }
 
-    /// <summary>This one did not work: takes the next, unless somebody has already.</summary>
+    /// <summary>Moves on from a failed URL, unless another caller has already done so.</summary>
     public void Avoid(Uri failed)
     {
         lock (_gate)

@@ -1,8 +1,8 @@
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>Walks over the fields of one protobuf message in place. What is not well formed ends the walk with
-/// <see cref="IsMalformed"/> set; so does a value that is asked for as what it is not. Positions are kept, so that
-/// whoever owns the bytes can slice them instead of copying.</summary>
+/// <summary>Reads the fields of a protobuf message in place. Malformed input, or a value with the wrong wire type,
+/// stops the reader and sets <see cref="IsMalformed"/>. It exposes positions so that the caller can slice the buffer
+/// instead of copying.</summary>
 internal ref struct FieldReader(ReadOnlySpan<byte> message)
 {
     private const int VarintKind = 0;
@@ -14,14 +14,15 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
     private readonly ReadOnlySpan<byte> _message = message;
     private int _kind;
 
-    /// <summary>Where the next field, or the value of this one, begins.</summary>
+    /// <summary>The offset of the next unread tag or value.</summary>
     public int Position { get; private set; }
 
     public int Field { get; private set; }
 
     public bool IsMalformed { get; private set; }
 
-    /// <summary>Goes to the next field, whose value is then to be read or skipped; false at the end.</summary>
+    /// <summary>Advances to the next field, or returns false at the end. The caller must then read or skip the value.
+    /// </summary>
     public bool Next()
     {
         if (Position == _message.Length || IsMalformed)
@@ -44,7 +45,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
 
     public bool IsTrue() => Number() != 0;
 
-    /// <summary>The value as counted bytes; <see cref="Position"/> is then behind them.</summary>
+    /// <summary>Reads a length-delimited value and moves <see cref="Position"/> past it.</summary>
     public ReadOnlySpan<byte> Bytes()
     {
         if (_kind != BytesKind)
@@ -74,12 +75,12 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
                 Take(sizeof(uint));
                 break;
             default:
-                Fail(); // groups, which no version of these messages has
+                Fail(); // these messages never use protobuf groups
                 break;
         }
     }
 
-    /// <summary>Takes the numbers of a repeated field, which stand one to a field or packed into one.</summary>
+    /// <summary>Reads the numbers of a repeated field, packed or unpacked.</summary>
     public void NumbersTo(List<ulong> numbers)
     {
         if (_kind == VarintKind)
@@ -95,8 +96,8 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
             Fail();
     }
 
-    /// <summary>How many fields of counted bytes follow one after another with the number of the one just read, that
-    /// one included. Moves nothing.</summary>
+    /// <summary>Counts consecutive length-delimited fields with the current field number, including the current field.
+    /// Does not advance the reader.</summary>
     public readonly int CountRun()
     {
         FieldReader ahead = this;

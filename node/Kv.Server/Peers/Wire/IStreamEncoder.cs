@@ -3,33 +3,33 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>Writes one stream to a peer, from its first byte on. Belongs to one connection, since what was written
-/// before can shorten what follows.</summary>
+/// <summary>Encodes one outgoing stream. Each connection needs its own encoder, because the encoding can depend on
+/// earlier frames.</summary>
 internal interface IStreamEncoder
 {
-    /// <summary>Returns how many bytes it took.</summary>
+    /// <summary>Returns the number of bytes written.</summary>
     long Write(IBufferWriter<byte> output, Message message);
 
-    /// <summary>Something that says nothing, so that a silent link can be told from a dead one.</summary>
+    /// <summary>Writes a link heartbeat, which lets the receiver distinguish an idle link from a dead one.</summary>
     long WriteHeartbeat(IBufferWriter<byte> output);
 }
 
-/// <summary>Reads one stream of a peer, from its first byte on.</summary>
+/// <summary>Decodes one incoming stream, starting at its first byte.</summary>
 internal interface IStreamDecoder
 {
-    /// <summary>Takes one frame off the front of what has come, if all of it has.</summary>
-    /// <param name="message">Null for a heartbeat of the link.</param>
+    /// <summary>Consumes the first frame in the buffer if it is complete.</summary>
+    /// <param name="message">Null for a link heartbeat.</param>
     FrameOutcome TryRead(ref ReadOnlySequence<byte> received, out Message? message);
 }
 
 internal enum FrameOutcome
 {
-    /// <summary>One frame was taken.</summary>
+    /// <summary>One frame was consumed.</summary>
     Taken,
 
-    /// <summary>The frame is not whole yet; nothing was taken.</summary>
+    /// <summary>More data is needed. Nothing was consumed.</summary>
     Incomplete,
 
-    /// <summary>The peer does not speak this protocol; nothing after this can be trusted.</summary>
+    /// <summary>The peer violated the protocol, so the rest of the stream cannot be trusted.</summary>
     Malformed,
 }

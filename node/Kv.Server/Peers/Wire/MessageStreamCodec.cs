@@ -3,12 +3,12 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>The stream of all messages but appends.
+/// <summary>Encodes the general message stream.
 /// <code>
 /// 0           8
 /// | length BE | raftpb.Message | length BE | ...
 /// </code>
-/// A heartbeat of the link is a message of type heartbeat from nobody to nobody.</summary>
+/// A link heartbeat is a heartbeat message whose From and To are 0.</summary>
 internal sealed class MessageStreamEncoder(MessageStyle style) : IStreamEncoder
 {
     private static readonly Message LinkHeartbeat = new() { Type = MessageType.Heartbeat };
@@ -27,7 +27,7 @@ internal sealed class MessageStreamEncoder(MessageStyle style) : IStreamEncoder
     public long WriteHeartbeat(IBufferWriter<byte> output) => Write(output, LinkHeartbeat);
 }
 
-/// <summary>Reads what <see cref="MessageStreamEncoder"/> draws.</summary>
+/// <summary>Decodes the format described at <see cref="MessageStreamEncoder"/>.</summary>
 internal sealed class MessageStreamDecoder : IStreamDecoder
 {
     public FrameOutcome TryRead(ref ReadOnlySequence<byte> received, out Message? message)

@@ -1,19 +1,19 @@
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>How raftpb.Message and raftpb.Entry are put into bytes. Every version of etcd from 3.5 on reads all three;
-/// they differ in what is written of fields that have no value:
+/// <summary>The encodings of raftpb.Message and raftpb.Entry. etcd 3.5 and later read all three. They differ only in
+/// how unset fields are written:
 /// <code>
-///            scalars of zero   vote (13)   snapshot (9) where there is none
-/// Etcd35     written           absent      written, with zeros in it
-/// Etcd36     written           written     absent
-/// Etcd37     absent            absent      absent
+///            zero scalars   vote (13)   unset snapshot (9)
+/// Etcd35     written        omitted     written, with zero fields
+/// Etcd36     written        written     omitted
+/// Etcd37     omitted        omitted     omitted
 /// </code></summary>
 public enum MessageStyle
 {
     Etcd35,
 
-    /// <summary>The one to send: it is 3.6's own, which 3.5 and 3.7 must each understand, as etcd's upgrades mix
-    /// neighbouring versions.</summary>
+    /// <summary>The default for sending. Both 3.5 and 3.7 must understand it, because etcd upgrades mix adjacent
+    /// versions.</summary>
     Etcd36,
 
     Etcd37,

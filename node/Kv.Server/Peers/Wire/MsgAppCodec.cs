@@ -4,17 +4,18 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>The stream of appends, etcd's "msgapp v2". Numbers have eight bytes, the highest first.
+/// <summary>Encodes the append stream, etcd's "msgapp v2". Numbers are 8 bytes, big-endian.
 /// <code>
 /// heartbeat   | 0 |
 /// entries     | 1 | count | length | raftpb.Entry | length | raftpb.Entry | ... | commit |
 /// full        | 2 | length | raftpb.Message |
 /// </code>
-/// Both sides remember the term and the index at which the last append ended. One that goes on from there, in the same
-/// term, needs only its entries and the commit index.
+/// Both sides remember the term and index at which the last append ended. An append that continues from
+/// there in the same term sends only its entries and the commit index. For example:
 /// <code>
-/// after    full {term 2, logTerm 1, index 3, entries 4}     both remember 2/4
-/// then     append {term 2, logTerm 2, index 4, entries 5-6} is entries [5, 6]; both remember 2/6
+/// append                                      frame     remembered term/index
+/// {term 2, logTerm 1, index 3, entries 4}     full      2/4
+/// {term 2, logTerm 2, index 4, entries 5-6}   entries   2/6
 /// </code></summary>
 internal sealed class MsgAppEncoder(MessageStyle style) : IStreamEncoder
 {
@@ -62,17 +63,16 @@ internal sealed class MsgAppEncoder(MessageStyle style) : IStreamEncoder
     }
 }
 
-/// <summary>Reads what <see cref="MsgAppEncoder"/> draws.</summary>
-/// <param name="local">Who reads.</param>
-/// <param name="remote">Who writes.</param>
+/// <summary>Decodes the format described at <see cref="MsgAppEncoder"/>.</summary>
+/// <param name="local">The receiving member.</param>
+/// <param name="remote">The sending member.</param>
 internal sealed class MsgAppDecoder(NodeId local, NodeId remote) : IStreamDecoder
 {
     private const int HeadBytes = 1 + sizeof(ulong);
 
     private AppendPlace _place;
 
-    // How far an incomplete frame of entries was looked through, so that one of many entries that comes in many pieces
-    // is gone through once and not once per piece.
+    // Scan progress within an incomplete frame, so that a large frame is not rescanned each time more data arrives.
     private long _scannedBytes;
     private long _scannedEntries;
 
@@ -165,7 +165,7 @@ internal sealed class MsgAppDecoder(NodeId local, NodeId remote) : IStreamDecode
         return FrameOutcome.Taken;
     }
 
-    // The entries keep the copy of the whole frame: their data are slices of it.
+    // Copies the frame once. Each entry's data is a slice of that copy.
     private static bool TryDecode(in ReadOnlySequence<byte> frame, int count, out Entry[] entries)
     {
         byte[] owned = GC.AllocateUninitializedArray<byte>((int)frame.Length);
@@ -197,13 +197,14 @@ internal static class MsgAppFrame
     public const byte Full = 2;
 }
 
-/// <summary>Where the last append of a stream ended, as both sides of it remember.</summary>
+/// <summary>The term and index at which a stream's last append ended. Both sender and receiver track it.</summary>
 internal struct AppendPlace
 {
     private ulong _term;
     private ulong _index;
 
-    /// <summary>Whether nothing need be said of an append but its entries and the commit index.</summary>
+    /// <summary>Whether the append continues from this position, so that only its entries and commit index need to be
+    /// sent.</summary>
     public readonly bool IsContinuedBy(Message append) =>
         append.Index == _index && append.LogTerm == _term && append.Term == _term;
 

@@ -2,13 +2,13 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>The numbers of raftpb's fields.
+/// <summary>The field numbers of raftpb. Repeated fields are marked *.
 /// <code>
-/// Message           1 type | 2 to | 3 from | 4 term | 5 logTerm | 6 index | 7 entries* | 8 commit | 9 snapshot
-///                   10 reject | 11 rejectHint | 12 context | 13 vote | 14 responses* (the last two never leave a node)
-/// Entry             1 type | 2 term | 3 index | 4 data
-/// Snapshot          1 data | 2 metadata { 1 conf_state | 2 index | 3 term }
-/// ConfState         1 voters* | 2 learners* | 3 voters_outgoing* | 4 learners_next* | 5 auto_leave
+/// Message     1 type | 2 to | 3 from | 4 term | 5 logTerm | 6 index | 7 entries* | 8 commit | 9 snapshot
+///             10 reject | 11 rejectHint | 12 context | 13 vote | 14 responses* (13, 14: node-local)
+/// Entry       1 type | 2 term | 3 index | 4 data
+/// Snapshot    1 data | 2 metadata { 1 conf_state | 2 index | 3 term }
+/// ConfState   1 voters* | 2 learners* | 3 voters_outgoing* | 4 learners_next* | 5 auto_leave
 /// </code></summary>
 internal static class RaftFields
 {
@@ -43,7 +43,7 @@ internal static class RaftFields
     public const int LearnersNext = 4;
     public const int AutoLeave = 5;
 
-    /// <summary>Which scalars of a message are written, as bits by field number.</summary>
+    /// <summary>The scalar fields to write, as a bit mask indexed by field number.</summary>
     public static uint ToWrite(MessageStyle style, Message message) =>
         style switch
         {
@@ -58,8 +58,8 @@ internal static class RaftFields
         (1u << Type) | (1u << To) | (1u << From) | (1u << Term) | (1u << LogTerm) | (1u << Index) | (1u << Commit)
         | (1u << Reject) | (1u << RejectHint);
 
-    /// <summary>What etcd 3.7 sets: what has a value, and where a kind of message is about a number, also a zero of
-    /// it.</summary>
+    /// <summary>The fields that etcd 3.7 writes: all non-zero fields, plus those that the message type always sets,
+    /// even to zero.</summary>
     private static uint Set(Message message)
     {
         uint fields = Bit(Type);

@@ -3,12 +3,12 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>Reads raftpb.Message in every <see cref="MessageStyle"/>; <see cref="RaftFields"/> draws it. What a message
-/// points into (entries, a context, a snapshot's content) is copied out of the pipe once, all of it together, and
-/// then sliced; most messages have none of that and cost the one object.</summary>
+/// <summary>Decodes raftpb.Message in any <see cref="MessageStyle"/>; see <see cref="RaftFields"/> for the layout. A
+/// message with a payload (entries, context or snapshot data) is copied out of the pipe once and then sliced. Most
+/// messages have no payload and allocate only the message object.</summary>
 internal static class RaftMessageDecoder
 {
-    /// <summary>Null if the bytes are no message.</summary>
+    /// <summary>Returns null if the message is malformed.</summary>
     public static Message? TryDecode(in ReadOnlySequence<byte> message)
     {
         if (message.IsSingleSegment && !PointsIntoBytes(message.FirstSpan))
@@ -16,8 +16,8 @@ internal static class RaftMessageDecoder
         return TryDecode(message.ToArray());
     }
 
-    /// <summary>Null if the bytes are no message.</summary>
-    /// <param name="owned">Kept by the message if it has entries and the like, and not to be changed then.</param>
+    /// <summary>Returns null if the message is malformed.</summary>
+    /// <param name="owned">The message's payload references this array, so it must not be modified afterwards.</param>
     public static Message? TryDecode(byte[] owned) => TryDecode(owned, owned);
 
     public static bool TryDecodeEntry(ReadOnlySpan<byte> bytes, ReadOnlyMemory<byte> owned, out Entry entry)
@@ -49,7 +49,7 @@ internal static class RaftMessageDecoder
             }
         }
 
-        // One of a kind that nobody here could apply must not get into the log.
+        // Reject unknown entry types, so that an entry that cannot be applied never reaches the log.
         bool isKnown = type <= (ulong)EntryType.ConfChangeV2;
         entry = isKnown ? new Entry(new EntryId(term, index), (EntryType)type, data) : default;
         return isKnown && !reader.IsMalformed;
@@ -107,7 +107,7 @@ internal static class RaftMessageDecoder
         };
     }
 
-    // Entries stand one after another, so they are counted first and the array is made once.
+    // Entries are consecutive, so count them first and allocate the array once.
     private static bool TryDecodeRun(ref FieldReader reader, ReadOnlyMemory<byte> owned, ref Entry[] entries)
     {
         int before = entries.Length;
@@ -136,7 +136,7 @@ internal static class RaftMessageDecoder
         return length == 0 ? default : owned.Slice(reader.Position - length, length);
     }
 
-    /// <summary>Whether the message would keep some of its bytes.</summary>
+    /// <summary>Whether the decoded message would reference the input buffer.</summary>
     private static bool PointsIntoBytes(ReadOnlySpan<byte> bytes)
     {
         var reader = new FieldReader(bytes);

@@ -2,8 +2,8 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>Puts messages into the bytes of raftpb.Message, which <see cref="RaftFields"/> draws. Entries are copied
-/// once, from where the log has them into the pipe.</summary>
+/// <summary>Encodes raftpb.Message; see <see cref="RaftFields"/> for the layout. Entries are copied once, from the
+/// log's buffers into the pipe.</summary>
 internal sealed class RaftMessageEncoder(MessageStyle style)
 {
     /// <summary>How many bytes <see cref="Write(ref WireOutput, Message)"/> will write.</summary>
@@ -106,6 +106,6 @@ internal sealed class RaftMessageEncoder(MessageStyle style)
         RaftFields.Commit => message.Commit,
         RaftFields.Reject => message.Reject ? 1UL : 0UL,
         RaftFields.RejectHint => message.RejectHint,
-        _ => 0, // vote, which is for a node's own storage only
+        _ => 0, // vote, which is used only in local storage messages
     };
 }

@@ -2,12 +2,12 @@ using Kv.Raft;
 
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>raftpb.Snapshot, which only the message at the head of a snapshot has; see
-/// <see cref="RaftFields"/>.</summary>
+/// <summary>Encodes and decodes raftpb.Snapshot, which only snapshot messages use; see <see cref="RaftFields"/>.
+/// </summary>
 internal static class SnapshotCodec
 {
-    /// <summary>The snapshot of zeros that etcd 3.5 puts into every message: metadata, and in it a membership of
-    /// nobody.</summary>
+    /// <summary>The placeholder snapshot that etcd 3.5 includes in every message: zeroed metadata with an empty
+    /// ConfState.</summary>
     public static ReadOnlySpan<byte> Empty => [0x12, 8, 0x0A, 2, 0x28, 0, 0x10, 0, 0x18, 0];
 
     public static long SizeOf(Snapshot snapshot)
@@ -35,9 +35,9 @@ internal static class SnapshotCodec
         output.Number(RaftFields.MetadataTerm, snapshot.Id.Term);
     }
 
-    /// <summary>False if the bytes are none. Null for one that says nothing, as etcd 3.5 puts into every
-    /// message.</summary>
-    /// <param name="owned">The same bytes as <paramref name="message"/>, to be kept; see
+    /// <summary>Returns false if the bytes are malformed. The empty placeholder that etcd 3.5 includes in every message
+    /// decodes to null.</summary>
+    /// <param name="owned">The same bytes as <paramref name="message"/>, in memory that the result may keep; see
     /// <see cref="RaftMessageDecoder"/>.</param>
     public static bool TryDecode(ReadOnlySpan<byte> message, ReadOnlyMemory<byte> owned, out Snapshot? snapshot)
     {

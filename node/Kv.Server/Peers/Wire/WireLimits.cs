@@ -1,14 +1,15 @@
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>What is taken from a peer at most. Nothing is ever allocated for a length that was only announced: memory
-/// grows with the bytes that have come.</summary>
+/// <summary>Limits on data received from peers. Memory is allocated only for bytes that have arrived, never for a
+/// declared length.</summary>
 internal static class WireLimits
 {
-    /// <summary>One message or frame: the limit of etcd's message stream. Its msgapp stream and its pipeline have
-    /// none.</summary>
+    /// <summary>The maximum size of a message or frame. etcd has this limit on its message stream, and none on its
+    /// msgapp stream or pipeline.</summary>
     public const int FrameBytesMax = 512 * 1024 * 1024;
 
-    /// <summary>Entries in one message. Senders end a message at 1 MiB of entries, and none is smaller than six bytes;
-    /// what an entry takes in memory is many times that.</summary>
+    /// <summary>The maximum number of entries in one message. It bounds memory, because a decoded entry can be many
+    /// times larger than its encoding. Real senders stay below it: they send at most 1 MiB of entries, each at least
+    /// six bytes long.</summary>
     public const int EntriesMax = 1024 * 1024;
 }

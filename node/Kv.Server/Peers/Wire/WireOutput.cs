@@ -4,9 +4,9 @@ using System.Numerics;
 
 namespace Kv.Server.Peers.Wire;
 
-/// <summary>Writes protobuf fields and the big-endian numbers around them straight into the buffers of a pipe, which
-/// is asked for a new one only when the last is full: a hundred small entries cost one call. Whoever made it calls
-/// <see cref="Flush"/> at the end.</summary>
+/// <summary>Writes protobuf fields and big-endian framing directly into a pipe's buffers. It requests a new buffer only
+/// when the current one is full, so many small entries need just one call. The caller must call <see cref="Flush"/> at
+/// the end.</summary>
 internal ref struct WireOutput(IBufferWriter<byte> output)
 {
     private const int VarintBytesMax = 10;
@@ -22,7 +22,7 @@ internal ref struct WireOutput(IBufferWriter<byte> output)
 
     public static int SizeOf(ulong number) => (BitOperations.Log2(number | 1) / 7) + 1;
 
-    /// <summary>How many bytes a field of counted bytes takes, with its tag and length.</summary>
+    /// <summary>The size of a length-delimited field, including its tag and length.</summary>
     public static long SizeOfBytes(long length) => 1 + SizeOf((ulong)length) + length;
 
     public void Byte(byte value)
@@ -31,7 +31,7 @@ internal ref struct WireOutput(IBufferWriter<byte> output)
         _span[_used++] = value;
     }
 
-    /// <summary>Eight bytes, the highest first: how the streams write lengths and counts.</summary>
+    /// <summary>Writes an 8-byte big-endian number, as the streams use for lengths and counts.</summary>
     public void BigEndian(ulong number)
     {
         Reserve(sizeof(ulong));
@@ -39,7 +39,7 @@ internal ref struct WireOutput(IBufferWriter<byte> output)
         _used += sizeof(ulong);
     }
 
-    /// <param name="field">Below 16, so that the tag is one byte.</param>
+    /// <param name="field">Must be below 16, so that the tag fits in one byte.</param>
     public void Number(int field, ulong number)
     {
         Reserve(1 + VarintBytesMax);
@@ -47,7 +47,7 @@ internal ref struct WireOutput(IBufferWriter<byte> output)
         Varint(number);
     }
 
-    /// <summary>The tag and the length of a run of bytes, which the caller writes after it.</summary>
+    /// <summary>Writes the tag and length of a length-delimited field. The caller then writes the content.</summary>
     public void Length(int field, long length)
     {
         Reserve(1 + VarintBytesMax);
@@ -68,7 +68,7 @@ internal ref struct WireOutput(IBufferWriter<byte> output)
         }
     }
 
-    /// <summary>Hands over what is written.</summary>
+    /// <summary>Commits the written bytes to the underlying writer.</summary>
     public void Flush()
     {
         _output.Advance(_used);

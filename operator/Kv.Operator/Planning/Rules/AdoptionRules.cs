@@ -1,24 +1,24 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Takes over an etcd cluster that serves. Members of ours join it as they would join one of our own; who was
-/// there before is never touched until it is said that they may go, and then they go one at a time, when all of ours
-/// serve.</summary>
+/// <summary>Adopts a running etcd cluster. The operator's members join it in the usual way. The original members are
+/// untouched until the spec allows their removal and all new members are healthy; then they are removed one at a time.
+/// </summary>
 public static class AdoptionRules
 {
     private const int LeaderMovesMax = 3;
 
-    /// <summary>Stands above what waits for a quorum: if that is missing because the other cluster cannot be asked,
-    /// this is what is to be mended.</summary>
+    /// <summary>Runs before the rule that waits for quorum, so that an unreachable etcd cluster is reported as the
+    /// cause.</summary>
     public static ClusterAction? ReportSource(Scene scene) =>
         scene is { IsAdopting: true, HasFormed: true, Quorum.Holds: false } ? TroubleOf(scene) : null;
 
-    /// <summary>Stands below repair, and above all that adds or takes away members.</summary>
+    /// <summary>Waits until the adopted cluster is healthy. Runs after repair and before any scaling.</summary>
     public static ClusterAction? AwaitSource(Scene scene)
     {
         if (!scene.IsAdopting || !scene.HasFormed)
             return null;
 
-        // One that is about to go anyway need not answer any more.
+        // Original members that are about to be removed need not respond.
         bool isLeaving = IsComplete(scene) && scene.Wanted.IsAdoptionFinal;
         bool isWrong = scene.Found.Source?.Obstacle is Obstacle.EtcdIsAnother or Obstacle.EtcdUnsupported;
         if (isWrong || !isLeaving)
@@ -26,8 +26,8 @@ public static class AdoptionRules
         return null;
     }
 
-    /// <summary>Lets those go that were there before: leadership to one of ours first, then who does not serve, then
-    /// one after the other.</summary>
+    /// <summary>Moves leadership to a managed member, then removes the original members one at a time, unhealthy ones
+    /// first.</summary>
     public static ClusterAction? Finalize(Scene scene)
     {
         if (!scene.IsAdopting)
@@ -51,13 +51,13 @@ public static class AdoptionRules
         return (ClusterAction?)MoveLeader(scene, others) ?? Remove(scene, next);
     }
 
-    /// <summary>In place of forming a cluster: its id is that of the other from now on.</summary>
+    /// <summary>Records the etcd cluster's ID instead of bootstrapping a new cluster.</summary>
     internal static ClusterAction Begin(Scene scene) =>
         (ClusterAction?)TroubleOf(scene) ?? (scene.Found.Source is { ClusterId: not 0 } source
             ? new ClusterAction.LatchCluster(source.ClusterId, "The etcd cluster is reachable. Starting to adopt it.")
             : scene.Wait("the etcd cluster to respond"));
 
-    /// <summary>Whether all of ours have their votes.</summary>
+    /// <summary>Whether all of the operator's members are voters.</summary>
     private static bool IsComplete(Scene scene) =>
         scene.StayingCount == scene.Wanted.Replicas && scene.Ready.Count() == scene.Wanted.Replicas;
 
@@ -74,7 +74,8 @@ public static class AdoptionRules
                 "cannot reach it. Repair the member, or add its client URL to spec.bootstrap.fromEtcd.endpoints.")
             : null;
 
-    /// <summary>A cluster whose leader is removed has none until another is elected.</summary>
+    /// <summary>Transfers leadership first, because removing the leader would stall the cluster until an election.
+    /// </summary>
     private static ClusterAction.MoveLeader? MoveLeader(Scene scene, MemberEntry[] others)
     {
         MemberEntry? leader = others.FirstOrDefault(entry => entry.Id == scene.LeaderId);

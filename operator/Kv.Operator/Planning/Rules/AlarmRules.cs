@@ -1,13 +1,12 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>What members raise alarm about: data that does not match, and stores that are full.</summary>
+/// <summary>Handles CORRUPT and NOSPACE alarms.</summary>
 public static class AlarmRules
 {
-    /// <summary>Share of the quota below which a store counts as having room again.</summary>
+    /// <summary>A database below this fraction of its quota counts as having free space again.</summary>
     private const double RoomFrom = 0.9;
 
-    /// <summary>A member whose data differs from the others' is replaced at once: every answer of it may be wrong.
-    /// </summary>
+    /// <summary>Replaces a corrupt member immediately, because any of its responses may be wrong.</summary>
     public static ClusterAction? ReplaceCorrupt(Scene scene)
     {
         foreach (AlarmFound alarm in scene.Found.Alarms.Where(alarm => alarm.Kind == AlarmKind.Corrupt))
@@ -18,7 +17,7 @@ public static class AlarmRules
 
             MemberScene? member = scene.Members.FirstOrDefault(member => member.Entry == entry);
             if (member is null || member.Record.Phase == MemberPhase.Replacing)
-                continue; // not ours to replace, or already going
+                continue; // unmanaged, or already being replaced
 
             return scene.Quorum.AllowsRemovalOf(isHealthy: false)
                 ? new ClusterAction.EnterPhase(
@@ -32,19 +31,18 @@ public static class AlarmRules
         return null;
     }
 
-    /// <summary>Gives up history, shortens the stores one by one, leader last, and lifts the alarm only when all
-    /// have room. If that does not help, other rules go on meanwhile: a larger quota is a roll, a larger volume a
-    /// growth.</summary>
+    /// <summary>Compacts, defragments one member at a time (leader last), and disarms the alarm once all have free
+    /// space. If that is not enough, later rules still run, so that a larger quota or volume can be applied.</summary>
     public static ClusterAction? MakeRoom(Scene scene)
     {
         if (!scene.HasAlarm(AlarmKind.NoSpace))
             return null;
         if (scene.IsAdopting && scene.Others.Any())
-            return null; // its history may be somebody else's to keep
+            return null; // the original owner may still need the history
 
         bool isRoomy = scene.Found.Members!.All(entry => scene.AnswerOf(entry) is { } answer && HasRoom(scene, answer));
         if (isRoomy && scene.Ready.Any(member => member.IsOutdated))
-            return null; // the quota by which they have room may be one that they do not have yet
+            return null; // some members may not run with the new quota yet
         if (isRoomy)
         {
             AlarmFound alarm = scene.Found.Alarms.First(alarm => alarm.Kind == AlarmKind.NoSpace);
@@ -63,12 +61,12 @@ public static class AlarmRules
             .Where(member => member.IsHealthy && !(member.Record.DefragmentedAt >= compacted))
             .OrderBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
             .FirstOrDefault();
-        return next is null || !scene.Quorum.AllowsStopOf(isHealthy: true) // it serves nobody meanwhile
+        return next is null || !scene.Quorum.AllowsStopOf(isHealthy: true) // it cannot serve while defragmenting
             ? null
             : new ClusterAction.Defragment(next.Name, "The database has reached its quota.");
     }
 
-    /// <summary>What is left to say when giving up history was not enough.</summary>
+    /// <summary>Reports a NOSPACE alarm that the operator could not clear.</summary>
     public static ClusterAction? ReportFull(Scene scene)
     {
         if (!scene.HasAlarm(AlarmKind.NoSpace))

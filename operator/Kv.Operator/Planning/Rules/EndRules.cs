@@ -1,10 +1,10 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>When not to act at all, and how to end.</summary>
+/// <summary>Handles deletion, pausing and invalid specs.</summary>
 public static class EndRules
 {
-    /// <summary>Takes a cluster down whatever its state. Members are not removed from each other: the last two could
-    /// never agree on it. Volumes are dealt with only when no process can write to them.</summary>
+    /// <summary>Deletes a cluster in any state. It makes no membership changes, because the last members could not
+    /// commit them. Volumes are handled only once no process can write to them.</summary>
     public static ClusterAction? Delete(Scene scene)
     {
         if (!scene.Wanted.IsDeleting)

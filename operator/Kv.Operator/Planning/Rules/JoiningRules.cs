@@ -1,7 +1,7 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Brings one member in: volume, learner, pod, vote. As a learner it costs no quorum while it copies the
-/// data, and it gets its vote when it has caught up.</summary>
+/// <summary>Adds one member: creates its volume, adds it as a learner, starts its pod, and promotes it once it has
+/// caught up. A learner does not affect the quorum while it copies the data.</summary>
 public static class JoiningRules
 {
     private const int LooksWanted = 2;
@@ -24,8 +24,8 @@ public static class JoiningRules
         if (lostData)
             return GiveUp(member, "It lost its data before it finished joining.");
 
-        // Before anything is waited for: a pod on a node that is gone never ends, and while there is a learner nothing
-        // else can be mended.
+        // Check the deadlines before any wait: a pod on a lost node never terminates, and a learner blocks other
+        // repairs.
         bool isLate = member.IsLearner && scene.Now - member.Record.Since >= scene.Wanted.Times.LearnerDeadline;
         if (isLate && !HasCaughtUp(scene, member))
             return GiveUp(member, "It did not catch up with the leader in time.");
@@ -36,7 +36,7 @@ public static class JoiningRules
             return new ClusterAction.CreateVolume(member.Name, "The member is new.");
         bool isEnding = member.Volume.IsTerminating || member.Pod is { IsTerminating: true };
         if (member.IsVoter && isEnding)
-            return Voter(scene, member); // repair knows what to do about either
+            return Voter(scene, member); // the repair rules handle both cases
         if (member.Volume.IsTerminating)
             return ReattachRules.Unmount(scene, member);
 
@@ -63,7 +63,7 @@ public static class JoiningRules
             ? scene.Wait($"pod {member.Name} to become ready and join the client Service{member.TroubleSuffix}")
             : null;
 
-    /// <summary>What is left to say when a member could not get further and nothing was found to put right.</summary>
+    /// <summary>Reports why a joining member is waiting, if no other rule found anything to fix.</summary>
     public static ClusterAction? AwaitCalm(Scene scene)
     {
         MemberScene? member = scene.Members.FirstOrDefault(member => member.Record.Phase == MemberPhase.Joining);
@@ -80,11 +80,12 @@ public static class JoiningRules
         };
     }
 
-    /// <summary>Adds it, unless something is wrong that must be put right first; then null, so that rules further
-    /// down can do so.</summary>
+    /// <summary>Adds the member as a learner. Returns null if another problem must be fixed first, so that later rules
+    /// can fix it.</summary>
     private static ClusterAction? BeforeAdding(Scene scene, MemberScene member)
     {
-        // The member list is the truth: one that was taken out behind our back has left, and so has its data.
+        // The member list is authoritative. A marked volume without an entry means that the member was removed
+        // externally, so its data is unusable.
         bool wasTakenOut = member.Volume is { MarkedFor: not 0 };
         if (wasTakenOut)
             return GiveUp(member, "It was removed from the member list while it was joining.");
@@ -122,7 +123,7 @@ public static class JoiningRules
         if (member.Pod.IsTerminating)
             return scene.Wait($"pod {member.Name} to terminate");
 
-        // A newcomer is told the members once; if they change before it has come up, it can never join.
+        // The pod's --initial-cluster is fixed. If the membership changes before its first start, it can never join.
         bool isMisled = isFirstStart && member.Answer is null && member.Pod.ReadySince is null &&
             member.Pod.InitialCluster.Length > 0 && member.Pod.InitialCluster != scene.InitialCluster();
         return isMisled
@@ -153,8 +154,8 @@ public static class JoiningRules
     private static bool HasCaughtUp(Scene scene, MemberScene member) =>
         member.Answer is { CaughtUpLooks: >= LooksWanted } answer && IsOfThisCluster(scene, member, answer);
 
-    /// <summary>A vote more may raise the quorum, so there must be enough that serve, the new one included. Null while
-    /// a voter has another view of the members: if that stays so, it is that voter who has to be mended.</summary>
+    /// <summary>Promotion may raise the quorum size, so enough voters must be healthy, counting the new one. Returns
+    /// null while a voter disagrees about the membership, so that the repair rules can handle that voter.</summary>
     private static ClusterAction? Promote(Scene scene, MemberScene member)
     {
         if (!scene.DoViewsAgree)
@@ -170,11 +171,11 @@ public static class JoiningRules
     {
         if (member.Answer is not { } answer || !IsOfThisCluster(scene, member, answer))
         {
-            // Already a voter, if one that is missing: repair must be able to get at it.
+            // The member is a voter but does not respond correctly. Mark it Ready so that the repair rules apply to it.
             return Finish(member);
         }
 
-        // A promotion is over when every member knows of it: one that does not acts on the old configuration.
+        // A promotion is complete only when every member has applied it; until then some use the old configuration.
         if (answer.IsLearner || !scene.DoViewsAgree)
             return null;
         return (ClusterAction?)Mark(scene, member) ?? Finish(member);

@@ -1,7 +1,7 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Without a quorum nothing can be changed, and nothing may be guessed: it is reported, and a person decides.
-/// Lost quorums of machines that come back heal by themselves.</summary>
+/// <summary>Reports a loss of quorum. The operator does not guess at a fix; the user decides. If the failed machines
+/// come back, quorum returns without intervention.</summary>
 public static class QuorumRules
 {
     public static ClusterAction? ReportLostData(Scene scene)
@@ -31,7 +31,7 @@ public static class QuorumRules
                 "Recover it with the kvoperator.io/recover annotation.");
         }
 
-        // Full volumes may be what ends the members. To let them grow changes nobody, and needs nobody's consent.
+        // Full volumes may be why the members fail. Expanding them changes no membership and needs no quorum.
         if (VolumeRules.GrowFirst(scene) is { } growing)
             return growing;
 

@@ -1,11 +1,11 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>A process that is gone comes back with its own name and its own data: no change of members, always safe,
-/// and so allowed whatever else is wrong.</summary>
+/// <summary>Recreates a missing pod with the same name and data. This changes no membership, so it is safe regardless
+/// of other problems.</summary>
 public static class ReattachRules
 {
-    /// <summary>Takes away pods that give nothing and cannot come to: those that ended for good, and those of an
-    /// outdated template that do not run, which is also how a bad template is mended by a new one.</summary>
+    /// <summary>Deletes pods that cannot recover: those in a terminal phase, and outdated ones that are not running.
+    /// This also lets a corrected template replace a bad one.</summary>
     public static ClusterAction? ClearAway(Scene scene) =>
         scene.Members.Select(ClearAway).FirstOrDefault(action => action is not null);
 
@@ -29,7 +29,7 @@ public static class ReattachRules
     {
         foreach (MemberScene member in scene.Members)
         {
-            // Whoever cannot be looked up may be one whose vote is missing.
+            // If the member list is unavailable, this member's vote may be needed to restore quorum.
             bool isWanted = scene.Found.Members is null || member.Entry is not null;
             if (isWanted && member.Pod is null && member.HasData)
             {
@@ -41,15 +41,15 @@ public static class ReattachRules
         return null;
     }
 
-    /// <summary>A pod that was told to end may serve to its last moment: all looks well, and is not as wanted until
-    /// the next one is there.</summary>
+    /// <summary>Waits for a terminating pod to be replaced. It may serve until it exits, so the cluster would otherwise
+    /// look fully reconciled.</summary>
     public static ClusterAction? AwaitEnd(Scene scene) =>
         scene.Ready.FirstOrDefault(member => member.Pod is { IsTerminating: true }) is { } member
             ? scene.Wait($"pod {member.Name} to terminate and be recreated")
             : null;
 
-    /// <summary>A volume that was deleted before its member was in goes once no pod has it; then there can be
-    /// another.</summary>
+    /// <summary>Handles a volume deleted while its member was joining. Deletes the pod to release the claim, so that a
+    /// new one can be created.</summary>
     internal static ClusterAction Unmount(Scene scene, MemberScene member) =>
         member.Pod is { IsTerminating: false } pod
             ? new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "Its volume was deleted.")

@@ -1,8 +1,10 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Brings a cluster back that has lost its quorum for good. Only when a person asks for it, and says for which
-/// cluster: what only the others had is given up. All that is left of them is stopped and put aside first, so that
-/// they can never be a majority of the old cluster beside the new one; nothing of it is deleted.</summary>
+/// <summary>Recovers a cluster from a permanent loss of quorum. Writes held only by the lost members are discarded, so
+/// a user must request it and confirm the cluster's UID.
+///
+/// The old members are first stopped and their volumes fenced, so they can never form a second majority. No volume is
+/// deleted.</summary>
 public static class RecoveryRules
 {
     public static ClusterAction? Recover(Scene scene)
@@ -11,7 +13,7 @@ public static class RecoveryRules
             return IsWanted(scene) ? Begin(scene) : null;
 
         if (IsAnotherWanted(scene, recovery))
-            return Begin(scene); // what was asked for first did not work out
+            return Begin(scene); // a new request replaces the unsuccessful one
 
         return recovery.Step switch
         {
@@ -24,13 +26,15 @@ public static class RecoveryRules
         };
     }
 
-    /// <summary>Says what is wrong with a request, below all that heals by itself.</summary>
+    /// <summary>Reports an invalid recovery request. Runs after the rules that can restore quorum automatically.
+    /// </summary>
     public static ClusterAction? RefuseRequest(Scene scene) =>
         scene.Found.Record.Recovery is null && !scene.Quorum.Holds && ProblemOf(scene) is { } problem
             ? new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem)
             : null;
 
-    /// <summary>Says so when there is nothing to recover, once there is nothing else to do.</summary>
+    /// <summary>Reports a recovery request on a cluster that has quorum. Runs only when there is nothing else to do.
+    /// </summary>
     public static ClusterAction? RefuseNeedless(Scene scene) => scene.Wanted.Recovery is { } request
         ? new ClusterAction.Blocked(
             Obstacle.RecoveryRefused,
@@ -43,7 +47,8 @@ public static class RecoveryRules
         scene.Found.Record.QuorumLostSince is { } since &&
         scene.Now - since >= scene.Wanted.Times.QuorumLostAfter && ProblemOf(scene) is null;
 
-    /// <summary>Once nothing can be taken back, another snapshot can still be asked for.</summary>
+    /// <summary>A recovery that can no longer be cancelled can still be replaced by a new request for a snapshot.
+    /// </summary>
     private static bool IsAnotherWanted(Scene scene, RecoveryRecord recovery)
     {
         bool isAsked = scene.Wanted.Recovery is { Problem: null, Snapshot.Length: > 0 } request &&
@@ -63,7 +68,7 @@ public static class RecoveryRules
         if (request.Problem is { } problem)
             return problem;
 
-        // What the operator cannot reach may serve all the same.
+        // Members that the operator cannot reach may still be serving clients.
         MemberScene[] voters = [.. scene.Members.Where(member => member.Record.Phase != MemberPhase.Joining)];
         int ready = voters.Count(member => member.Pod is { IsTerminating: false, ReadySince: not null });
         if (voters.Length > 0 && ready >= new Quorum(voters.Length, ready).Size)
@@ -202,8 +207,8 @@ public static class RecoveryRules
             : scene.Wait($"{survivor.Name} to become healthy{survivor.TroubleSuffix}");
     }
 
-    /// <summary>What may keep the survivor from starting is mended here as soon as the specification says how: nothing
-    /// else is done before it serves.</summary>
+    /// <summary>Applies spec changes that may let the survivor start (a larger volume or a new template). This happens
+    /// here because no later rule runs until the survivor serves.</summary>
     private static ClusterAction? Mend(Scene scene, MemberScene survivor) =>
         VolumeRules.GrowFirst(scene, survivor) ?? ReattachRules.ClearAway(survivor);
 
@@ -212,7 +217,7 @@ public static class RecoveryRules
         ?? new ClusterAction.AdvanceRecovery(
             RecoveryStep.Seeding, "The old members are removed. Restoring the snapshot.");
 
-    /// <summary>What forms the cluster is the rule that always does.</summary>
+    /// <summary>Only detects completion; the regular bootstrap rule creates the cluster.</summary>
     private static ClusterAction.AdvanceRecovery? Seed(Scene scene) => scene.HasFormed
         ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, "The cluster was restored from the snapshot.")
         : null;
@@ -224,8 +229,8 @@ public static class RecoveryRules
                 ? $"Recovered from the survivor {recovery.Survivor}. The volumes of the other members are retained."
                 : $"Recovered from the snapshot {recovery.Snapshot}. The volumes of the old members are retained.");
 
-    /// <summary>Takes what was of others out of the way for good: the pods, should there be any again, then the mark on
-    /// the claims that keeps them from being taken for the cluster's, then the record.</summary>
+    /// <summary>Fences the old members: deletes any remaining pods, marks their claims so that they are never reused,
+    /// and then drops them from the record.</summary>
     private static ClusterAction? PutAside(Scene scene, RecoveryRecord recovery, Func<string, bool> isOther)
     {
         foreach (PodFound pod in scene.Found.Pods.Where(pod => pod.IsOurs && isOther(pod.Member)))

@@ -1,7 +1,7 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Takes members out that are one too many or beyond repair: out of the cluster first, then the process, then
-/// the data, then the record. Everything is found again from the phase, the member list, pod and volume.</summary>
+/// <summary>Removes members that are leaving or being replaced: first from the member list, then the pod, the volume
+/// and the record. Progress is derived from the phase, member list, pod and volume.</summary>
 public static class RemovalRules
 {
     private const int LeaderMovesMax = 3;
@@ -11,7 +11,7 @@ public static class RemovalRules
         return Going(scene).Select(member => Continue(scene, member)).FirstOrDefault(action => action is not null);
     }
 
-    /// <summary>Stands below repair: what is in the way of a removal may be a member that can be mended.</summary>
+    /// <summary>Runs after repair, because repairing another member may unblock the removal.</summary>
     public static ClusterAction? ReportBlocked(Scene scene)
     {
         if (Going(scene).FirstOrDefault(member => member.Entry is not null) is not { } member)
@@ -23,8 +23,8 @@ public static class RemovalRules
             : scene.Wait($"all voters to agree on the member list before {member.Name} is removed");
     }
 
-    /// <summary>Stands below all that is done to members: a pod on a node that is gone may never end, and who is no
-    /// member any more is in nobody's way.</summary>
+    /// <summary>Waits for a removed member's pod and volume to disappear. Runs after all member operations, because a
+    /// pod on a lost node may never terminate and must not block them.</summary>
     public static ClusterAction? AwaitRemains(Scene scene) => Going(scene).FirstOrDefault() switch
     {
         null => null,
@@ -41,7 +41,7 @@ public static class RemovalRules
         if (member.Entry is { } entry)
             return FromCluster(scene, member, entry);
 
-        // A removal that one voter has not applied yet could still be undone by it in our eyes.
+        // Wait until all voters have applied the removal. A lagging voter could still report the member as present.
         return scene.DoViewsAgree ? Remains(scene, member) : null;
     }
 
@@ -66,7 +66,8 @@ public static class RemovalRules
             ?? new ClusterAction.Remove(member.Name, entry.Id, member.Record.Reason);
     }
 
-    /// <summary>Hands leadership on before its holder goes; after a few failures it goes without.</summary>
+    /// <summary>Transfers leadership away from a member that is about to stop. After a few failed attempts, the
+    /// transfer is skipped.</summary>
     internal static ClusterAction? MoveLeaderFrom(Scene scene, MemberScene member, string why)
     {
         if (!member.IsLeader || !member.IsHealthy || scene.Found.LeaderMoveFailures >= LeaderMovesMax)
@@ -92,8 +93,8 @@ public static class RemovalRules
         if (member.Pod is { } pod)
             return new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "The member was removed.");
 
-        // An old data directory under a name that comes back would say "removed from the cluster"; names do not come
-        // back, but what is broken is not worth keeping either.
+        // Member names are never reused, so a retained data directory cannot make a new member fail as "removed from
+        // the cluster". The retention policy applies only to scale-downs; a broken member's data is not worth keeping.
         if (member.Volume is { IsRetained: false } volume)
         {
             bool isKept = member.Record.Phase == MemberPhase.Leaving && scene.Wanted.WhenScaled == VolumeFate.Retain;
@@ -108,7 +109,7 @@ public static class RemovalRules
         return new ClusterAction.Forget(member.Name, "Its removal is complete.");
     }
 
-    /// <summary>Whether the user asked for more members again before this one was taken out.</summary>
+    /// <summary>Whether the user scaled up again before this member was removed.</summary>
     private static bool IsWantedAgain(Scene scene, MemberScene member)
     {
         return member is { Record.Phase: MemberPhase.Leaving, IsHealthy: true } &&

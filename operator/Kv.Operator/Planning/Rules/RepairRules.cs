@@ -1,7 +1,7 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Tells apart why a member does not serve, and does the least that helps: wait, restart, replace. A missing
-/// pod alone was put back further up; a member that runs but is slow is left alone.</summary>
+/// <summary>Diagnoses an unhealthy member and takes the mildest effective action: wait, restart or replace. An earlier
+/// rule recreates missing pods. A member that is merely slow is left alone.</summary>
 public static class RepairRules
 {
     public static ClusterAction? Repair(Scene scene)
@@ -9,7 +9,7 @@ public static class RepairRules
         MemberScene[] sick = [.. scene.Ready.Where(member => !member.IsHealthy || !member.HasData)];
         ClusterAction?[] actions = [.. sick.Select(member => Repair(scene, member))];
 
-        // What can be done for one is done before anybody is waited for.
+        // Prefer acting on any member to waiting for another.
         return actions.FirstOrDefault(action => action is { IsPassive: false })
             ?? actions.FirstOrDefault(action => action is ClusterAction.Blocked)
             ?? actions.FirstOrDefault(action => action is not null);
@@ -44,13 +44,13 @@ public static class RepairRules
         return Restart(scene, member);
     }
 
-    /// <summary>A member with its data and its name, but without its quorum's consent to lose it.</summary>
+    /// <summary>Replaces the member only if the cluster keeps quorum without it.</summary>
     private static ClusterAction? ReplaceIfAllowed(Scene scene, MemberScene member, string why)
     {
         if (scene.Quorum.AllowsRemovalOf(member.IsHealthy))
             return Replace(member, why);
         return member.IsHealthy
-            ? null // the last one that serves, on a volume that goes when it ends: reported, and lived with
+            ? null // needed for quorum, although its volume is being deleted
             : new ClusterAction.Blocked(
                 Obstacle.QuorumAtRisk,
                 $"{member.Name} cannot be replaced without losing quorum. {why} Repair the other members first.");
@@ -67,15 +67,16 @@ public static class RepairRules
         _ => "Its volume was replaced and no longer holds its data.",
     };
 
-    /// <summary>Crashing again and again is the data's fault only if the same template runs elsewhere; and running
-    /// out of memory never is.</summary>
+    /// <summary>A crash loop is blamed on the data only if the same template works on another member. Running out of
+    /// memory never is.</summary>
     private static bool HasBadData(Scene scene, MemberScene member) =>
         member.Pod is { Trouble: PodTrouble.Crashing, HasExternalFault: false } pod &&
         !member.IsOutdated && member.IsIdle && pod.Crashes >= scene.Wanted.Times.CrashesMax &&
         scene.Ready.Any(other => other is { IsHealthy: true, IsOutdated: false } && other != member);
 
-    /// <summary>Whether it was well until it was given a new template, and is the first: then the template is what is
-    /// in doubt. One that was sick before is no canary, else it would be in the way of its own repair.</summary>
+    /// <summary>Whether the member was healthy until an unfinished rolling update gave it the new template, which makes
+    /// the template the suspect. A member that was already unhealthy is not a canary, because that would block its
+    /// repair.</summary>
     private static bool IsCanary(Scene scene, MemberScene member) =>
         !member.IsOutdated && member.Record.RolledTo == scene.Wanted.Template &&
         scene.Ready.Any(other => other.IsOutdated);
@@ -113,7 +114,7 @@ public static class RepairRules
             { IsRepair = true };
         }
 
-        // Whom the kubelet calls ready serves others, if not us: then the way is broken, and not the data.
+        // The kubelet reports the pod ready, so the operator's network path is at fault, not the member's data.
         if (member.Pod.ReadySince is not null)
         {
             return scene.Wait(

@@ -1,11 +1,11 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Brings new settings to the members one by one: followers first, the leader last and after it has handed
-/// leadership to one that has them already. The first is the canary: the next waits until it serves.</summary>
+/// <summary>Performs a rolling update, one member at a time. The leader goes last, after transferring leadership to an
+/// updated member. The first member is a canary: the update continues only once it is healthy.</summary>
 public static class RollRules
 {
-    /// <summary>A roll changes no member, and so what has changed since the last restart was somebody else's doing, or
-    /// a fault of what is being rolled out.</summary>
+    /// <summary>A rolling update never changes the membership. A change since the last restart is therefore external,
+    /// or a bug in the new version.</summary>
     public static ClusterAction? CompareMembers(Scene scene)
     {
         string before = scene.Found.Record.MembersBeforeRoll;
@@ -23,10 +23,10 @@ public static class RollRules
             "To continue, undo that change, or change the pod settings in the spec again.");
     }
 
-    /// <summary>What is written down of the members before one of them is restarted.</summary>
+    /// <summary>Formats the template hash and membership that are saved before a restart.</summary>
     internal static string Remembered(string template, string members) => $"{template} {members}";
 
-    /// <summary>Whether what was written down is of no use any more.</summary>
+    /// <summary>Whether the membership saved for a rolling update can be discarded.</summary>
     internal static bool IsRollOver(Scene scene)
     {
         string before = scene.Found.Record.MembersBeforeRoll;
@@ -54,7 +54,7 @@ public static class RollRules
         return Restart(scene, next, "Its settings are outdated.");
     }
 
-    /// <summary>Restarts a healthy member if the others can do without it meanwhile.</summary>
+    /// <summary>Restarts a healthy member if the quorum rules allow stopping it.</summary>
     internal static ClusterAction Restart(Scene scene, MemberScene member, string why)
     {
         if (!scene.Quorum.AllowsStopOf(member.IsHealthy))

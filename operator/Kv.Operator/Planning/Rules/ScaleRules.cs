@@ -1,9 +1,9 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>One member more or one less, when nothing else is under way.</summary>
+/// <summary>Adds or removes one member when no other change is in progress.</summary>
 public static class ScaleRules
 {
-    /// <summary>If some are to go, those that do not serve go first, rather than being repaired.</summary>
+    /// <summary>When scaling down, removes unhealthy members first instead of repairing them.</summary>
     public static ClusterAction? RemoveSick(Scene scene)
     {
         // A resumed claim may belong to a member that left long ago. It must not push out one that is still starting.
@@ -17,7 +17,8 @@ public static class ScaleRules
             : null;
     }
 
-    /// <summary>A cluster too small to spare a member grows before its members are restarted.</summary>
+    /// <summary>If the cluster cannot tolerate a stopped member, a pending scale-up runs before any restarts.
+    /// </summary>
     public static ClusterAction? GrowToSafety(Scene scene) => scene.Quorum.SparesOne ? null : Grow(scene);
 
     public static ClusterAction? Scale(Scene scene) => Grow(scene) ?? Shrink(scene);
@@ -43,8 +44,8 @@ public static class ScaleRules
         if (scene.StayingCount <= scene.Wanted.Replicas)
             return null;
 
-        // From where most are, so that those that stay are spread as evenly as before: a zone that has too many could
-        // otherwise not take its own pods back.
+        // Remove from the most crowded zone and node to keep the spread even. Otherwise the spread constraint could
+        // keep a crowded zone's pods from being rescheduled there.
         MemberScene victim = scene.Ready
             .OrderBy(member => member.IsLeader)
             .ThenByDescending(member => CrowdAround(scene, member, pod => pod.Zone))
@@ -56,7 +57,8 @@ public static class ScaleRules
             : scene.Wait("more voters to become healthy");
     }
 
-    /// <summary>How many members are where this one is, itself among them; 0 if nobody knows where that is.</summary>
+    /// <summary>The number of members in the same zone or node as this one, including itself; 0 if its location is
+    /// unknown.</summary>
     private static int CrowdAround(Scene scene, MemberScene member, Func<PodFound, string> placeOf)
     {
         string place = member.Pod is { } pod ? placeOf(pod) : "";

@@ -1,7 +1,7 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>From nothing to a cluster of one member. All later members join it as learners: a static start of several
-/// could split, and could not be changed half-way.</summary>
+/// <summary>Bootstraps a one-member cluster. All later members join as learners, because a static bootstrap of several
+/// members could split and could not be changed halfway.</summary>
 public static class StartRules
 {
     public static ClusterAction? TakeInHand(Scene scene) =>
@@ -35,7 +35,8 @@ public static class StartRules
         return null;
     }
 
-    /// <summary>A status can be lost, say by a restore of the API's own store. Volumes remember.</summary>
+    /// <summary>Rebuilds the record from the volumes if the status was lost, for example after a restore of Kubernetes'
+    /// own etcd.</summary>
     public static ClusterAction? Recall(Scene scene)
     {
         if (ResumeRules.Resume(scene) is { } resuming)
@@ -63,8 +64,8 @@ public static class StartRules
                 stray.Member, stray.Uid, stray.Version, "The pod belongs to no known member.");
     }
 
-    /// <summary>A member of our making that is not on record: it was added by a request that was thought lost. As a
-    /// learner it would keep all others out, so its joining is finished, or it is taken out again.</summary>
+    /// <summary>Records a member that the operator added but has no record of, because the request seemed to have
+    /// failed. As a learner it would block other joins, so it must be promoted or removed.</summary>
     private static ClusterAction.Recall? RecallFromMembers(Scene scene)
     {
         MemberEntry? stray = (scene.Found.Members ?? []).FirstOrDefault(entry =>

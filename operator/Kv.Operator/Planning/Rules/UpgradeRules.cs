@@ -1,11 +1,10 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>What comes before a member gets another version: a snapshot that was found right. Until there is one the
-/// members are wanted with the image that they have, so that all that mends and changes a cluster goes on with that;
-/// and going back to it waits for nothing.</summary>
+/// <summary>Requires a verified snapshot before any member changes version. Until then the desired image remains the
+/// current one, so repairs and other changes continue. A rollback to that image needs no snapshot.</summary>
 public static class UpgradeRules
 {
-    /// <summary>Says, once, that none is taken because nobody has said where to keep it.</summary>
+    /// <summary>Reports once that the snapshot is skipped because no destination is configured.</summary>
     public static ClusterAction? SkipSnapshot(Scene scene) =>
         scene.Wanted.Upgrade is { TakesSnapshot: true, HasDestination: false } upgrade && RecordOf(scene) is null
             ? new ClusterAction.SkipSnapshot(
@@ -49,13 +48,13 @@ public static class UpgradeRules
         };
     }
 
-    /// <summary>Whether what was written down is of no use any more: all members have what is wanted.</summary>
+    /// <summary>Whether all members are updated and healthy, so that the snapshot record can be discarded.</summary>
     internal static bool IsOver(Scene scene) =>
         scene.Wanted is { Upgrade: null, Problem: null } && scene.Found.Members is not null &&
         scene.Ready.All(member => member is { IsUpdated: true, IsHealthy: true });
 
-    /// <summary>What was done before this upgrade: it counts for all that begin with the same image, as when another
-    /// version is asked for half-way.</summary>
+    /// <summary>The snapshot record for this upgrade. It is matched by source image, so it stays valid if the target
+    /// version changes halfway.</summary>
     private static UpgradeSnapshot? RecordOf(Scene scene) =>
         scene.Found.Record.UpgradeSnapshot is { } known && known.From == scene.Wanted.Upgrade!.From ? known : null;
 

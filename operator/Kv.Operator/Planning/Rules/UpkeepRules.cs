@@ -1,10 +1,10 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>What is done when there is nothing else to do.</summary>
+/// <summary>Maintenance that runs when there is nothing else to do.</summary>
 public static class UpkeepRules
 {
-    /// <summary>Shortens stores that hold much that is free, one at a time, leader last, and only while all serve and
-    /// no snapshot is being taken, which would have to wait for it or begin again.</summary>
+    /// <summary>Defragments members with much unused space, one at a time and the leader last. Runs only if all voters
+    /// are healthy and no snapshot is in progress, because it would delay or restart the snapshot.</summary>
     public static ClusterAction? Defragment(Scene scene)
     {
         MemberScene? next = DueMember(scene);
@@ -13,7 +13,7 @@ public static class UpkeepRules
             : new ClusterAction.Defragment(next.Name, "Its unused space has reached the defragmentation threshold.");
     }
 
-    /// <summary>Whose store is to be shortened, if no snapshot is being taken; null for nobody's.</summary>
+    /// <summary>The next member to defragment, ignoring running snapshots; null if none is due.</summary>
     internal static MemberScene? DueMember(Scene scene)
     {
         long from = scene.Wanted.DefragmentFromBytes;

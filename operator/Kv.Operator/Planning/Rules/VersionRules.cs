@@ -1,15 +1,16 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>What there is to say of versions. Members keep theirs meanwhile, so all that keeps the cluster alive goes
-/// on above.</summary>
+/// <summary>Reports version problems. Members keep their current version, and the earlier rules keep maintaining the
+/// cluster.</summary>
 public static class VersionRules
 {
-    /// <summary>A version is asked for that members may not be taken to.</summary>
+    /// <summary>Reports an unsupported version change.</summary>
     public static ClusterAction? Refuse(Scene scene) => scene.Wanted.VersionRefusal is { } refusal
         ? new ClusterAction.Blocked(Obstacle.UnsupportedVersion, refusal + " The members keep their current version.")
         : null;
 
-    /// <summary>An image whose tag is not what is in it: the steps from there on would be the wrong ones.</summary>
+    /// <summary>Detects an image whose tag differs from the version it runs, which would invalidate later upgrade
+    /// checks.</summary>
     public static ClusterAction? CompareToWanted(Scene scene)
     {
         if (scene.Wanted.Version is not { } wanted)
@@ -26,7 +27,7 @@ public static class VersionRules
                 $"{other.Answer!.Version}. Use an image whose tag matches its version.");
     }
 
-    /// <summary>A roll to another version is over when all members agree what their data is of.</summary>
+    /// <summary>An upgrade is complete when all members report the same storage version.</summary>
     public static ClusterAction? AwaitData(Scene scene)
     {
         int versions = scene.Ready.Where(member => member.IsHealthy)
@@ -34,9 +35,8 @@ public static class VersionRules
         return versions > 1 ? scene.Wait("all members to agree on the storage version") : null;
     }
 
-    /// <summary>In the end all members have to say the same of the version of the cluster, and none that one of them
-    /// does not know. It may be an earlier one than theirs: ours leave it where an etcd of 3.5 could still join.
-    /// </summary>
+    /// <summary>All members must eventually report the same cluster version, and it must not be newer than any member.
+    /// It may be older: kv-node keeps it low enough for etcd 3.5 to join.</summary>
     public static ClusterAction? CompareCluster(Scene scene)
     {
         (MemberScene Member, Version Cluster)[] said =

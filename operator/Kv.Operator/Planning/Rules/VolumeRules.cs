@@ -1,7 +1,7 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Lets volumes grow, one after the other. Where the file system grows only on mounting, the pod is restarted
-/// as in a roll.</summary>
+/// <summary>Expands volumes one at a time. If the file system grows only when mounted, the pod is restarted as in a
+/// rolling update.</summary>
 public static class VolumeRules
 {
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(15);
@@ -41,7 +41,8 @@ public static class VolumeRules
             : null;
     }
 
-    /// <summary>Stands below all that can be done meanwhile: a volume may take long, or never grow.</summary>
+    /// <summary>Runs after the rules that can proceed meanwhile, because an expansion may be slow or never finish.
+    /// </summary>
     public static ClusterAction? AwaitGrowth(Scene scene)
     {
         bool isRefused = scene.Found.ResizeRefusal is not null && scene.Ready.Any(member =>
@@ -61,8 +62,8 @@ public static class VolumeRules
     internal static ClusterAction? GrowFirst(Scene scene) =>
         scene.Members.Select(member => GrowFirst(scene, member)).FirstOrDefault(action => action is not null);
 
-    /// <summary>The same for a member whose start fails, and which waits for nobody's leave: a volume that is too small
-    /// may be why. Where all is well there is time for it later, should it be refused.</summary>
+    /// <summary>Expands the volume of a member that fails to start, without waiting for quorum, because a full volume
+    /// may be the cause. Healthy members are left to the regular expansion rule.</summary>
     internal static ClusterAction? GrowFirst(Scene scene, MemberScene member)
     {
         bool isStuck = member is { HasVolume: true, IsIdle: true } && member.Volume!.CapacityBytes != 0 &&
@@ -86,13 +87,13 @@ public static class VolumeRules
             : null;
     }
 
-    /// <summary>Why a larger volume that is wanted does not come, to be put behind a sentence.</summary>
+    /// <summary>A message suffix that explains why the volume cannot be expanded.</summary>
     internal static string SuffixOf(Scene scene, MemberScene member) =>
         member.Volume?.RequestedBytes < scene.Wanted.VolumeBytes && !scene.Found.CanVolumesGrow
             ? " The storage class does not allow volume expansion."
             : "";
 
-    /// <summary>Whether it has yet to become as large as it was asked to be, and as is wanted still.</summary>
+    /// <summary>Whether the capacity is still below both the claim's request and the size in the spec.</summary>
     internal static bool IsGrowing(Scene scene, VolumeFound volume) =>
         volume.CapacityBytes != 0 &&
         volume.CapacityBytes < Math.Min(volume.RequestedBytes, scene.Wanted.VolumeBytes);

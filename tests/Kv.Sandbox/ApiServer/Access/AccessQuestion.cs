@@ -3,12 +3,12 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Access;
 
-/// <summary>May somebody do this?</summary>
-/// <param name="Resource">With the subresource, as in pods/log; empty for a path that is no resource.</param>
+/// <summary>The attributes of a request that RBAC authorizes.</summary>
+/// <param name="Resource">Includes the subresource, as in pods/log; empty for a non-resource URL.</param>
 internal sealed record AccessQuestion(
     string Verb, string Group, string Resource, string Namespace, string Name, string Path = "")
 {
-    /// <summary>Whether a rule of a role allows it.</summary>
+    /// <summary>Whether an RBAC rule allows the request.</summary>
     public bool IsAllowedBy(JsonObject rule)
     {
         if (!Has(rule, "verbs", Verb))
@@ -21,7 +21,7 @@ internal sealed record AccessQuestion(
             && (names.Length == 0 || names.Contains(Name));
     }
 
-    /// <summary>How a refusal words it.</summary>
+    /// <summary>The message for a Forbidden error.</summary>
     public string ToText(Identity who)
     {
         if (Resource.Length == 0)

@@ -5,23 +5,23 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Access;
 
-/// <summary>Roles and bindings, and what follows from them. They are read from the store when they are first needed
-/// and after each write to one of them.</summary>
+/// <summary>Authorizes requests with RBAC. Roles and bindings are cached, and reloaded after any of them is written.
+/// </summary>
 internal sealed class AccessRules(ObjectStore store)
 {
     private static readonly string Prefix = $"/registry/{BuiltInTypes.RbacGroup}/";
 
-    // What everybody who is known may do: find out what there is.
+    // Discovery and health paths, which every authenticated user may read.
     private static readonly string[] PublicPaths =
         ["/api", "/apis", "/version", "/healthz", "/livez", "/readyz", "/openapi"];
 
     private volatile IReadOnlyList<JsonObject>? _objects;
     private int _changes;
 
-    /// <summary>Hears every question with its answer; for tests of what somebody needs.</summary>
+    /// <summary>Called with every authorization decision, so that tests can see which permissions are used.</summary>
     public Action<Identity, AccessQuestion, bool> Heard { get; set; } = (_, _, _) => { };
 
-    /// <summary>Makes the next question read the store.</summary>
+    /// <summary>Invalidates the cached roles and bindings.</summary>
     public void Forget()
     {
         Interlocked.Increment(ref _changes);
@@ -57,7 +57,7 @@ internal sealed class AccessRules(ObjectStore store)
         return rules.Any(question.IsAllowedBy);
     }
 
-    /// <summary>The rules that bindings give somebody in a namespace.</summary>
+    /// <summary>The rules bound to a user in a namespace.</summary>
     public async Task<IReadOnlyList<JsonObject>> GetRulesAsync(
         Identity who, string space, CancellationToken cancelled)
     {

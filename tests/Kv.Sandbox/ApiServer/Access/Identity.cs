@@ -1,6 +1,6 @@
 namespace Kv.Sandbox.ApiServer.Access;
 
-/// <summary>Who asks.</summary>
+/// <summary>The user and groups of a request.</summary>
 internal sealed record Identity(string Name, IReadOnlyList<string> Groups)
 {
     public const string Masters = "system:masters";
@@ -8,7 +8,7 @@ internal sealed record Identity(string Name, IReadOnlyList<string> Groups)
 
     public static Identity Anonymous { get; } = new("system:anonymous", ["system:unauthenticated"]);
 
-    /// <summary>Whether all is allowed to it.</summary>
+    /// <summary>Whether the user is in system:masters and bypasses RBAC.</summary>
     public bool IsMaster => Groups.Contains(Masters);
 
     public static Identity Administrator(string name) => new(name, [Masters, Authenticated]);

@@ -7,13 +7,13 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Access;
 
-/// <summary>Bearer tokens: some that are given to this server when it starts, and those of service accounts, which
-/// carry who they are for and how long, signed with a key of this server.</summary>
+/// <summary>Authenticates bearer tokens: static ones supplied at startup, and service account JWTs signed by this
+/// server.</summary>
 internal sealed class Tokens(byte[] key, IReadOnlyDictionary<string, Identity> known, TimeProvider time)
 {
     private const string Header = """{"alg":"HS256","typ":"JWT"}""";
 
-    /// <summary>Makes a token of a service account.</summary>
+    /// <summary>Issues a service account token.</summary>
     public string Issue(string space, string account, string uid, TimeSpan lifetime, out DateTimeOffset expires)
     {
         expires = time.GetUtcNow() + lifetime;
@@ -33,7 +33,7 @@ internal sealed class Tokens(byte[] key, IReadOnlyDictionary<string, Identity> k
         return $"{signed}.{Encode(Sign(signed))}";
     }
 
-    /// <summary>Whose token it is; null if it is nobody's, or not any more.</summary>
+    /// <summary>The token's user; null if the token is invalid or expired.</summary>
     public Identity? Find(string token)
     {
         if (known.TryGetValue(token, out Identity? identity))

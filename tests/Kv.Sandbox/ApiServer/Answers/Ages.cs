@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Kv.Sandbox.ApiServer.Answers;
 
-/// <summary>How long ago, in the few letters that kubectl prints.</summary>
+/// <summary>Formats ages in kubectl's short form.</summary>
 internal static class Ages
 {
     public static string Since(string? time)

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Sandbox.ApiServer.Answers;
 
-/// <summary>Writes JSON as an answer.</summary>
+/// <summary>Writes JSON responses.</summary>
 internal static class Answer
 {
     public static async Task SendAsync(

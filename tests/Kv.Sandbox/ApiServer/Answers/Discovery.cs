@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Answers;
 
-/// <summary>Tells clients which kinds there are, group by group or all in one.</summary>
+/// <summary>Builds API discovery responses, per group or aggregated.</summary>
 internal static class Discovery
 {
     private static readonly string[] ReadVerbs = ["get", "patch", "update"];
@@ -54,7 +54,7 @@ internal static class Discovery
         };
     }
 
-    /// <summary>All that a path has below it in one answer, as newer clients ask for.</summary>
+    /// <summary>The aggregated discovery response, which newer clients request.</summary>
     public static JsonObject Aggregated(TypeTable types, bool isCore, string version) => new()
     {
         ["kind"] = "APIGroupDiscoveryList",
@@ -69,7 +69,7 @@ internal static class Discovery
         ]),
     };
 
-    /// <summary>The subresources of a kind with what can be done to each, and the kind that they show.</summary>
+    /// <summary>A kind's subresources, each with its verbs and the kind that it returns.</summary>
     public static IEnumerable<(string Name, string[] Verbs, string ApiVersion, string Kind)> SubresourcesOf(
         ResourceType type)
     {

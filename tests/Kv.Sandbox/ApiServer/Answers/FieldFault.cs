@@ -3,7 +3,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Answers;
 
-/// <summary>What is wrong with one field of an object; the words are those of Kubernetes.</summary>
+/// <summary>A validation error for one field, worded as in Kubernetes.</summary>
 internal sealed record FieldFault(string Field, string Reason, string Message)
 {
     public static FieldFault Invalid(string field, JsonNode? value, string detail) =>
@@ -32,12 +32,12 @@ internal sealed record FieldFault(string Field, string Reason, string Message)
         new(field, "FieldValueTypeInvalid",
             $"Invalid value: \"{TypeOf(value)}\": {field} in body must be of type {wanted}: \"{TypeOf(value)}\"");
 
-    /// <summary>Said where rules could not rely on what they judge.</summary>
+    /// <summary>Added when other errors caused the CEL rules to be skipped.</summary>
     public static FieldFault NotJudged { get; } = new("<nil>", "FieldValueInvalid",
         "Invalid value: null: some validation rules were not checked because the object was invalid; correct the "
         + "existing errors to complete validation");
 
-    /// <summary>Whether rules are not tried on an object with such a fault.</summary>
+    /// <summary>Whether this error causes the CEL rules to be skipped.</summary>
     public bool HindersRules => Reason is "FieldValueRequired" or "FieldValueTypeInvalid" or "FieldValueNotSupported"
         or "FieldValueTooLong" or "FieldValueTooMany";
 

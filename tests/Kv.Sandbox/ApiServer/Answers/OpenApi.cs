@@ -4,8 +4,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Answers;
 
-/// <summary>The descriptions of kinds in OpenAPI 3, one document for each version of a group: whole ones for custom
-/// resources, and for what is built in as much as clients need to know that it is there.</summary>
+/// <summary>Builds one OpenAPI 3 document per group version. Custom resources get full schemas; built-in kinds get only
+/// stubs.</summary>
 internal static class OpenApi
 {
     private const string KindKey = "x-kubernetes-group-version-kind";

@@ -3,7 +3,7 @@ using Kv.Sandbox.ApiServer.Types;
 
 namespace Kv.Sandbox.ApiServer.Answers;
 
-/// <summary>A request is answered with a Status of failure.</summary>
+/// <summary>Makes the request fail with an error Status.</summary>
 internal sealed class RefusedException(int code, string reason, string message, JsonObject? details = null)
     : Exception(message)
 {
@@ -11,7 +11,7 @@ internal sealed class RefusedException(int code, string reason, string message, 
 
     public string Reason { get; } = reason;
 
-    /// <summary>Seconds after which to try again; zero for no advice.</summary>
+    /// <summary>The Retry-After value; zero for none.</summary>
     public int RetryAfterSeconds { get; private init; }
 
     public JsonObject ToStatus()
@@ -64,7 +64,7 @@ internal sealed class RefusedException(int code, string reason, string message, 
     public static RefusedException TooMany(string message, JsonObject details) =>
         new(429, "TooManyRequests", message, details) { RetryAfterSeconds = 10 };
 
-    /// <summary>An object that breaks rules; every broken one becomes a cause.</summary>
+    /// <summary>A validation failure, with one cause per field error.</summary>
     public static RefusedException Invalid(ResourceType type, string name, IReadOnlyList<FieldFault> faults)
     {
         string kind = type.Group.Length == 0 ? type.Kind : $"{type.Kind}.{type.Group}";

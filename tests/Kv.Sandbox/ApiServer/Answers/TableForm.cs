@@ -5,7 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Answers;
 
-/// <summary>Objects as rows of cells: what kubectl asks for, to print them.</summary>
+/// <summary>Converts objects to the Table format that kubectl requests for printing.</summary>
 internal sealed class TableForm
 {
     private static readonly IReadOnlyList<PrintedColumn> Plain = [BuiltInColumns.Age];
@@ -21,7 +21,7 @@ internal sealed class TableForm
         _includesMetadata = includes != "None";
     }
 
-    /// <summary>The form that a call asks for; null if it wants the objects themselves.</summary>
+    /// <summary>Returns null unless the request asks for a Table.</summary>
     public static TableForm? Of(ApiCall call)
     {
         bool isWanted = call.Http.Request.Headers.Accept.ToString().Split(',').Any(each =>
@@ -47,7 +47,7 @@ internal sealed class TableForm
         if (type.Columns is null)
             return Plain;
 
-        // Definitions that show no age of their own get none, as with a real server.
+        // As on a real server, a CRD with its own columns gets no automatic Age column.
         return type.Columns;
     }
 

@@ -3,7 +3,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Cel;
 
-/// <summary>Finds the value of an expression. Work is counted, so that no rule can hold a request up.</summary>
+/// <summary>Evaluates a CEL expression. The number of steps is limited, so that a rule cannot stall a request.
+/// </summary>
 internal sealed class CelEvaluator
 {
     private const int StepsMax = 2_000_000;
@@ -13,7 +14,7 @@ internal sealed class CelEvaluator
 
     private CelEvaluator(Dictionary<string, object?> variables) => _variables = variables;
 
-    /// <exception cref="CelException">It has no value.</exception>
+    /// <exception cref="CelException">Evaluation failed.</exception>
     public static object? Evaluate(CelNode node, IEnumerable<KeyValuePair<string, object?>> variables)
     {
         try
@@ -91,7 +92,7 @@ internal sealed class CelEvaluator
         };
     }
 
-    // An error on one side does not matter if the other decides: so says CEL.
+    // In CEL, an error in one operand is ignored if the other operand determines the result.
     private bool Logic(CelNode.Binary logic)
     {
         bool deciding = logic.Operator == "||";

@@ -6,11 +6,11 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Cel;
 
-/// <summary>The functions that rules may use: those of CEL and those that Kubernetes adds, as far as they are known
-/// here. What is not in the tables is refused when a rule is made.</summary>
+/// <summary>The supported subset of CEL's and Kubernetes' functions. A rule that uses any other function is rejected
+/// when it is created.</summary>
 internal static class CelFunctions
 {
-    /// <summary>Functions called without an object before them, with how many arguments.</summary>
+    /// <summary>Global functions and their argument counts.</summary>
     public static readonly IReadOnlyDictionary<string, int> Globals = new Dictionary<string, int>(
         StringComparer.Ordinal)
     {
@@ -31,7 +31,7 @@ internal static class CelFunctions
         ["type"] = 1,
     };
 
-    /// <summary>Functions called on an object, with how many arguments at least and at most.</summary>
+    /// <summary>Member functions and their minimum and maximum argument counts.</summary>
     public static readonly IReadOnlyDictionary<string, (int Least, int Most)> Members =
         new Dictionary<string, (int Least, int Most)>(StringComparer.Ordinal)
         {
@@ -86,9 +86,8 @@ internal static class CelFunctions
             : result;
     }
 
-    /// <summary>Whether a text has what a pattern describes; patterns are those of RE2, which .NET's matcher without
-    /// backtracking comes close to.</summary>
-    /// <exception cref="CelException">It is no pattern.</exception>
+    /// <summary>Matches an RE2 pattern, approximated with .NET's non-backtracking engine.</summary>
+    /// <exception cref="CelException">The pattern is invalid.</exception>
     public static bool IsMatch(string text, string pattern)
     {
         try
@@ -257,7 +256,7 @@ internal static class CelFunctions
         ? span
         : throw new CelException($"'{text}' is no duration");
 
-    /// <summary>Stands for the value of a call that nobody can answer.</summary>
+    /// <summary>The sentinel result of a call with no matching overload.</summary>
     private sealed class Unknown
     {
         public static readonly Unknown Overload = new();

@@ -13,14 +13,14 @@ internal enum CelTokenKind
 
 internal readonly record struct CelToken(CelTokenKind Kind, string Text, object? Value);
 
-/// <summary>Cuts an expression into its words.</summary>
+/// <summary>Splits a CEL expression into tokens.</summary>
 internal sealed class CelLexer(string text)
 {
     private static readonly string[] Pairs = ["==", "!=", "<=", ">=", "&&", "||"];
 
     private int _at;
 
-    /// <exception cref="CelException">A character has no place in CEL.</exception>
+    /// <exception cref="CelException">The text contains an invalid character.</exception>
     public List<CelToken> ReadAll()
     {
         List<CelToken> tokens = [];

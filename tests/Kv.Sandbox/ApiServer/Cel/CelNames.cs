@@ -1,7 +1,7 @@
 namespace Kv.Sandbox.ApiServer.Cel;
 
-/// <summary>Names of properties as rules of Kubernetes write them: what CEL reserves or cannot write is escaped
-/// between underscores.</summary>
+/// <summary>Kubernetes' escaping of property names in CEL: reserved words and special characters are written between
+/// double underscores.</summary>
 internal static class CelNames
 {
     private static readonly (string Escaped, string Plain)[] Escapes =

@@ -1,19 +1,19 @@
 namespace Kv.Sandbox.ApiServer.Cel;
 
-/// <summary>A parsed expression of CEL.</summary>
+/// <summary>A node of a CEL syntax tree.</summary>
 internal abstract record CelNode
 {
-    /// <summary>A value that stands in the text.</summary>
+    /// <summary>A literal value.</summary>
     public sealed record Literal(object? Value) : CelNode;
 
     public sealed record Variable(string Name) : CelNode;
 
-    /// <summary><c>target.field</c>, or only the question whether it is there: <c>has(target.field)</c>.</summary>
+    /// <summary><c>target.field</c>, or the presence test <c>has(target.field)</c>.</summary>
     public sealed record Select(CelNode Target, string Field, bool IsTest) : CelNode;
 
     public sealed record Index(CelNode Target, CelNode Key) : CelNode;
 
-    /// <summary>A function, of an object or of none.</summary>
+    /// <summary>A call of a member or global function.</summary>
     public sealed record Call(CelNode? Target, string Function, IReadOnlyList<CelNode> Arguments) : CelNode;
 
     public sealed record Unary(string Operator, CelNode Operand) : CelNode;
@@ -26,10 +26,10 @@ internal abstract record CelNode
 
     public sealed record MapOf(IReadOnlyList<(CelNode Key, CelNode Value)> Entries) : CelNode;
 
-    /// <summary>A macro that walks a list or the keys of a map: all, exists, exists_one, map, filter.</summary>
-    /// <param name="Second">What map makes of the elements that pass; null for the others.</param>
+    /// <summary>A macro that iterates over a list or a map's keys: all, exists, exists_one, map or filter.</summary>
+    /// <param name="Second">The transform of a map with a filter; otherwise null.</param>
     public sealed record Walk(CelNode Target, string Macro, string Name, CelNode First, CelNode? Second) : CelNode;
 }
 
-/// <summary>An expression cannot be read, or has no value.</summary>
+/// <summary>A CEL expression cannot be parsed or evaluated.</summary>
 internal sealed class CelException(string message) : Exception(message);

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Sandbox.ApiServer.Cel;
 
-/// <summary>What stands between two values.</summary>
+/// <summary>Evaluates CEL's binary operators.</summary>
 internal static class CelOperators
 {
     public static object? Apply(string symbol, object? left, object? right)

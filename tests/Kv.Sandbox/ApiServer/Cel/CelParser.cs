@@ -1,6 +1,6 @@
 namespace Kv.Sandbox.ApiServer.Cel;
 
-/// <summary>Reads an expression by recursive descent, loosest operators first.</summary>
+/// <summary>A recursive descent parser for CEL, starting with the lowest-precedence operators.</summary>
 internal sealed class CelParser
 {
     private const int DepthMax = 100;
@@ -18,7 +18,7 @@ internal sealed class CelParser
 
     private CelToken Now => _tokens[_at];
 
-    /// <exception cref="CelException">It is no CEL, or a part of CEL that is not known here.</exception>
+    /// <exception cref="CelException">The syntax is invalid or unsupported.</exception>
     public static CelNode Parse(string text)
     {
         var parser = new CelParser(text);

@@ -6,8 +6,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Cel;
 
-/// <summary>The values of expressions: null, bool, long, double, string, lists, maps (objects of JSON as they are),
-/// quantities, durations, times, addresses.</summary>
+/// <summary>CEL runtime values: null, bool, long, double, string, lists, maps (as JsonObject), quantities, durations,
+/// timestamps and addresses.</summary>
 internal static class CelValues
 {
     public static object? From(JsonNode? node) => node switch
@@ -31,7 +31,7 @@ internal static class CelValues
         return IsNumber(left) && IsNumber(right) ? Compare(left, right) == 0 : Equals(left, right);
     }
 
-    /// <exception cref="CelException">They have no order.</exception>
+    /// <exception cref="CelException">The values are not comparable.</exception>
     public static int Compare(object? left, object? right) => (left, right) switch
     {
         (long a, long b) => a.CompareTo(b),

@@ -5,13 +5,12 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Patches;
 
-/// <summary>Server-side apply: a manager says all fields that it has an opinion on. They are merged into the object,
-/// what it said earlier and says no more goes if nobody else manages it, and what others manage with another value is
-/// a conflict.</summary>
+/// <summary>Server-side apply. The manager's fields are merged into the object. Fields that it no longer lists are
+/// removed unless another manager owns them. Changing a field owned by another manager is a conflict.</summary>
 internal static class ApplyPatch
 {
-    /// <param name="live">The object as it is; null if it is not there.</param>
-    /// <exception cref="RefusedException">Others manage fields, and it is not forced.</exception>
+    /// <param name="live">The stored object; null if it does not exist.</param>
+    /// <exception cref="RefusedException">There are conflicts and force is not set.</exception>
     public static JsonObject Apply(
         ResourceType type, JsonObject? live, JsonObject applied, ManagedFields.Writer writer, bool isForced)
     {
@@ -73,8 +72,8 @@ internal static class ApplyPatch
             new JsonObject { ["causes"] = new JsonArray([.. causes]) });
     }
 
-    /// <summary>Whether the conflicts are with what kubectl itself has applied before it did so on the server's side:
-    /// it then takes that over.</summary>
+    /// <summary>Whether all conflicts come from kubectl's earlier client-side apply. If so, its server-side apply takes
+    /// those fields over.</summary>
     private static bool IsOfKubectl(ManagedFields.Writer writer, JsonObject live, FieldSet conflicts, Shape shape) =>
         writer.Manager == "kubectl"
         && live.Text("metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration") is { } applied

@@ -3,7 +3,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Patches;
 
-/// <summary>Finds fields of objects by the names that field sets give them.</summary>
+/// <summary>Compares and removes object fields addressed by a field set.</summary>
 internal static class FieldChanges
 {
     /// <summary>The fields of <paramref name="after"/> that are new or have another value than before.</summary>
@@ -13,7 +13,7 @@ internal static class FieldChanges
         return Differing(all, before, after, shape);
     }
 
-    /// <summary>Of the fields of a set, those which two objects do not have alike.</summary>
+    /// <summary>The fields of the set whose values differ between two objects.</summary>
     public static FieldSet Differing(FieldSet set, JsonNode? left, JsonNode? right, Shape shape)
     {
         JsonObject result = [];
@@ -21,8 +21,8 @@ internal static class FieldChanges
         return FieldSet.Parse(result);
     }
 
-    /// <summary>Removes the fields of a set from an object. An element of a list goes as a whole, with what the server
-    /// filled in, unless something in it is kept.</summary>
+    /// <summary>Removes a set's fields from an object. A list item is removed whole, including its defaulted fields,
+    /// unless part of it is to be kept.</summary>
     public static void Remove(FieldSet set, FieldSet kept, JsonNode? node, Shape shape)
     {
         var none = new FieldSet();

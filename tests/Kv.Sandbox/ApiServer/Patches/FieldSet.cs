@@ -4,9 +4,9 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Patches;
 
-/// <summary>A set of fields of an object, as a tree in the form of FieldsV1: <c>f:name</c> for a field, <c>k:{..}</c>
-/// for an element of a list with keys, <c>v:..</c> for a value of a list that is a set. A node is in the set itself if
-/// it is <see cref="IsMember"/>; others are only on the way to one.</summary>
+/// <summary>A set of field paths, stored as a FieldsV1 tree: <c>f:name</c> for a field, <c>k:{..}</c> for an item of a
+/// keyed list, and <c>v:..</c> for an item of a set. Only nodes with <see cref="IsMember"/> are in the set; the others
+/// are their ancestors.</summary>
 internal sealed class FieldSet
 {
     private const string Self = ".";
@@ -54,13 +54,13 @@ internal sealed class FieldSet
         return set;
     }
 
-    /// <summary>How an element of a list with keys is named.</summary>
+    /// <summary>The FieldsV1 name of an item in a keyed list.</summary>
     public static string KeyOf(JsonNode? item, Shape shape)
     {
         JsonObject key = [];
         foreach (string name in shape.Keys.Order(StringComparer.Ordinal))
         {
-            // What Kubernetes fills in is part of the key before it is filled in.
+            // A defaulted field is part of the key even before the default is applied.
             JsonNode? part = item.At(name)?.DeepClone() ?? (name == "protocol" ? "TCP" : null);
             if (part is not null)
                 key[name] = part;
@@ -108,7 +108,7 @@ internal sealed class FieldSet
 
     public bool HasSame(FieldSet other) => JsonFields.AreSame(ToJson(), other.ToJson()) && IsMember == other.IsMember;
 
-    /// <summary>Without what stands below a path of field names.</summary>
+    /// <summary>Returns a copy without the subtree at this path.</summary>
     public FieldSet Without(params ReadOnlySpan<string> path)
     {
         var copy = new FieldSet { IsMember = IsMember };
@@ -123,7 +123,7 @@ internal sealed class FieldSet
         return copy;
     }
 
-    /// <summary>Only what stands below a field.</summary>
+    /// <summary>Returns a copy with only this field's subtree.</summary>
     public FieldSet Only(string field)
     {
         var copy = new FieldSet();
@@ -132,7 +132,7 @@ internal sealed class FieldSet
         return copy;
     }
 
-    /// <summary>The members as paths that people read, such as <c>.spec.containers[name="a"].image</c>.</summary>
+    /// <summary>The members as readable paths, such as <c>.spec.containers[name="a"].image</c>.</summary>
     public IEnumerable<string> Paths(string prefix = "")
     {
         if (IsMember)
@@ -152,7 +152,7 @@ internal sealed class FieldSet
         _ => $"[={name[2..]}]",
     };
 
-    // Others may write the key of an element with other escapes.
+    // Normalizes an item's key, because other clients may escape its JSON differently.
     private static string Normal(string name)
     {
         if (!name.StartsWith("k:", StringComparison.Ordinal))

@@ -5,7 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Patches;
 
-/// <summary>A list of operations at places that pointers name (RFC 6902).</summary>
+/// <summary>Applies a JSON Patch (RFC 6902).</summary>
 internal static class JsonPatch
 {
     /// <exception cref="RefusedException">An operation cannot be done, or a test fails.</exception>
@@ -67,7 +67,7 @@ internal static class JsonPatch
         }
         catch (RefusedException)
         {
-            return null; // a test for null passes where there is nothing
+            return null; // a missing value passes a test for null
         }
     }
 

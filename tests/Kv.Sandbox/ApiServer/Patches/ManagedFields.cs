@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Patches;
 
-/// <summary>Who manages which fields of an object: metadata.managedFields.</summary>
+/// <summary>Tracks field ownership in metadata.managedFields.</summary>
 internal sealed class ManagedFields
 {
     private const string Apply = "Apply";
@@ -23,8 +23,8 @@ internal sealed class ManagedFields
             each.Text("apiVersion") ?? "", FieldSet.Parse(each["fieldsV1"]), each.Text("time") ?? "")),
     ]);
 
-    /// <summary>Takes in that a manager has written an object by other means than apply: what changed is its
-    /// own.</summary>
+    /// <summary>Records a write other than an apply. The manager takes ownership of the fields that it changed.
+    /// </summary>
     public void OnUpdate(Writer writer, JsonObject? before, JsonObject after, Shape shape)
     {
         FieldSet changed = Owned(FieldChanges.Find(before, after, shape), writer.Subresource);
@@ -51,12 +51,12 @@ internal sealed class ManagedFields
     public FieldSet AppliedBy(Writer writer) =>
         _entries.Find(each => each.IsApplyOf(writer))?.Fields ?? new FieldSet();
 
-    /// <summary>All fields that somebody else manages.</summary>
+    /// <summary>All fields owned by other managers.</summary>
     public FieldSet OfOthers(Writer writer) => _entries
         .Where(each => !each.IsApplyOf(writer))
         .Aggregate(new FieldSet(), (all, each) => all.Union(each.Fields));
 
-    /// <summary>Takes in that a manager has applied fields; those it forced are taken from the others.</summary>
+    /// <summary>Records an apply. Forced fields are taken from their other managers.</summary>
     public void OnApply(Writer writer, FieldSet applied, FieldSet forced)
     {
         for (int index = 0; index < _entries.Count; index++)
@@ -83,7 +83,7 @@ internal sealed class ManagedFields
             metadata["managedFields"] = new JsonArray([.. _entries.Select(each => each.ToJson())]);
     }
 
-    /// <summary>Of all fields, those that anybody can own through a subresource.</summary>
+    /// <summary>Keeps only the fields that can be owned through this subresource.</summary>
     public static FieldSet Owned(FieldSet all, string subresource)
     {
         if (subresource == "status")
@@ -97,7 +97,7 @@ internal sealed class ManagedFields
     private static readonly string[] SystemFields = ["name", "namespace", "uid", "resourceVersion", "generation",
         "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "managedFields", "selfLink"];
 
-    /// <summary>Who writes, how and when.</summary>
+    /// <summary>The manager, subresource, API version and time of a write.</summary>
     internal sealed record Writer(string Manager, string Subresource, string ApiVersion, string Time)
     {
         public static string Now => TimeConverter.ToText(DateTime.UtcNow);

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Sandbox.ApiServer.Patches;
 
-/// <summary>Fields replace fields, nulls remove them (RFC 7386).</summary>
+/// <summary>Applies a JSON Merge Patch (RFC 7386): values replace fields, and nulls remove them.</summary>
 internal static class MergePatch
 {
     public static JsonObject Apply(JsonObject target, JsonObject patch)

@@ -3,14 +3,14 @@ using Kv.Sandbox.ApiServer.Types;
 
 namespace Kv.Sandbox.ApiServer.Patches;
 
-/// <summary>How a place in an object is merged: whether its map is one value, and what tells the elements of its list
-/// apart. For custom resources the schema says so, for what is built in a table does.</summary>
+/// <summary>The merge strategy of a field: whether a map is atomic, and which keys identify list items. It comes from
+/// the schema for custom resources, and from a table for built-in kinds.</summary>
 internal abstract class Shape
 {
     /// <summary>atomic, set or map.</summary>
     public virtual string ListType => "atomic";
 
-    /// <summary>The fields that tell elements of a list of type map apart.</summary>
+    /// <summary>The key fields of a list of type map.</summary>
     public virtual IReadOnlyList<string> Keys => [];
 
     public virtual bool IsAtomicMap => false;
@@ -22,7 +22,7 @@ internal abstract class Shape
     public static Shape Of(ResourceType type) =>
         type.Schema is null ? new BuiltInShape(type.Kind, "") : new SchemaShape(type.Schema, isRoot: true);
 
-    /// <summary>A place of which nothing is known.</summary>
+    /// <summary>The default strategy, for a field without a schema.</summary>
     private sealed class UnknownShape : Shape
     {
         public static readonly UnknownShape Any = new();
@@ -52,7 +52,7 @@ internal abstract class Shape
             schema.Items is null ? UnknownShape.Any : new SchemaShape(schema.Items, isRoot: false);
     }
 
-    /// <summary>Goes by the names of fields, which mean the same wherever they stand, but for ports.</summary>
+    /// <summary>Looks up the strategy by field name. Only "ports" depends on where the field appears.</summary>
     private sealed class BuiltInShape(string kind, string name) : Shape
     {
         private static readonly Dictionary<string, string[]> ListKeys = new(StringComparer.Ordinal)
@@ -94,7 +94,7 @@ internal abstract class Shape
             _ => ListKeys.GetValueOrDefault(name) ?? [],
         };
 
-        // The selector of a claim's or a spread's pods is one value; that of a job's template is, too.
+        // Selectors are atomic in claims, spread constraints and Jobs.
         public override bool IsAtomicMap => AtomicMaps.Contains(name);
 
         public override Shape Field(string field) => new BuiltInShape(kind, field);

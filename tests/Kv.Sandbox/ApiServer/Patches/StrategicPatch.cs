@@ -3,8 +3,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Patches;
 
-/// <summary>Kubernetes' own patch for built-in kinds: a merge patch that knows which lists are merged by a key, with
-/// directives in fields that begin with a dollar sign.</summary>
+/// <summary>Applies a strategic merge patch to a built-in kind. It merges certain lists by key and supports directives
+/// such as $patch.</summary>
 internal static class StrategicPatch
 {
     private const string Directive = "$patch";
@@ -70,7 +70,7 @@ internal static class StrategicPatch
 
     private static JsonArray MergeList(JsonArray before, JsonArray patch, Shape shape)
     {
-        // A patch names elements by the first key only; the others are SSA's.
+        // A strategic merge patch uses only the first key; server-side apply uses all of them.
         string key = shape.Keys[0];
         bool isReplaced = patch.Items().Any(each => each.Count == 1 && each.Text(Directive) == "replace");
         List<JsonNode?> result = isReplaced ? [] : [.. before.Select(each => each?.DeepClone())];

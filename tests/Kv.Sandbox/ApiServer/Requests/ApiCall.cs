@@ -30,7 +30,7 @@ internal sealed class ApiCall(HttpContext http, Identity who, ResourceType type,
 
     public CancellationToken Cancelled => http.RequestAborted;
 
-    /// <summary>How rules of access name what is done.</summary>
+    /// <summary>The request's RBAC verb.</summary>
     public string Verb { get; } = VerbOf(http, path);
 
     public string Key => type.KeyOf(Namespace, Name);
@@ -41,7 +41,7 @@ internal sealed class ApiCall(HttpContext http, Identity who, ResourceType type,
 
     public bool IsSet(string name) => Query(name) is "true" or "1";
 
-    /// <exception cref="RefusedException">It is no number.</exception>
+    /// <exception cref="RefusedException">The parameter is not a number.</exception>
     public long Number(string name, long otherwise)
     {
         string text = Query(name);
@@ -55,7 +55,7 @@ internal sealed class ApiCall(HttpContext http, Identity who, ResourceType type,
     /// <summary>The media type of the body, without parameters.</summary>
     public string MediaType => (http.Request.ContentType ?? "").Split(';')[0].Trim();
 
-    /// <exception cref="RefusedException">It is too large.</exception>
+    /// <exception cref="RefusedException">The body is too large.</exception>
     public async Task<byte[]> ReadBytesAsync()
     {
         using var buffer = new MemoryStream();
@@ -71,8 +71,8 @@ internal sealed class ApiCall(HttpContext http, Identity who, ResourceType type,
         return buffer.ToArray();
     }
 
-    /// <summary>Reads an object, in JSON, YAML or, for the few kinds that kubectl sends so, Protobuf.</summary>
-    /// <exception cref="RefusedException">It cannot be read.</exception>
+    /// <summary>Parses the body as JSON, YAML or, for a few kinds that kubectl sends, Protobuf.</summary>
+    /// <exception cref="RefusedException">The body is malformed.</exception>
     public async Task<JsonObject> ReadObjectAsync()
     {
         byte[] body = await ReadBytesAsync();
@@ -81,7 +81,7 @@ internal sealed class ApiCall(HttpContext http, Identity who, ResourceType type,
         return ParseObject(body);
     }
 
-    /// <exception cref="RefusedException">It is neither JSON nor YAML.</exception>
+    /// <exception cref="RefusedException">The body is neither JSON nor YAML.</exception>
     public static JsonObject ParseObject(byte[] body)
     {
         try

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Sandbox.ApiServer.Requests;
 
-/// <summary>What the path of a request names: <c>/api/v1/namespaces/a/pods/b/log</c> and the like.</summary>
+/// <summary>A parsed request path, such as <c>/api/v1/namespaces/a/pods/b/log</c>.</summary>
 internal sealed record ApiPath(
     string Group, string Version, string Namespace, string Resource, string Name, string Subresource)
 {
@@ -19,7 +19,7 @@ internal sealed record ApiPath(
         string[] rest = parts[(isCore ? 2 : 3)..];
         string space = "";
 
-        // A namespace is itself a resource, so that /namespaces/a means it, and /namespaces/a/pods what is in it.
+        // /namespaces/a is the Namespace object itself, while /namespaces/a/pods is a collection inside it.
         if (rest is ["namespaces", var name, var resource, ..] && resource is not ("status" or "finalize"))
         {
             space = name;

@@ -5,16 +5,16 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Requests;
 
-/// <summary>The bodies that kubectl sends in Protobuf whatever it is offered: questions of access, evictions, what
-/// its create commands make. The messages are those of k8s.io/api, read by the numbers of their fields.</summary>
+/// <summary>Decodes the bodies that kubectl always sends as Protobuf: access reviews, evictions, and objects from its
+/// create commands. Uses the field numbers from k8s.io/api.</summary>
 internal static class ProtobufBodies
 {
     public const string MediaType = "application/vnd.kubernetes.protobuf";
 
     private static readonly byte[] Magic = "k8s\0"u8.ToArray();
 
-    // Field numbers to names. What follows the name says how it is read: # a number, [] one of several, {} an entry of
-    // a map, {64} one whose value is bytes, ! bytes kept apart; a shape of its own reads a message.
+    // Maps field numbers to names. A suffix gives the type: # number, [] repeated, {} map entry, {64} map entry with a
+    // bytes value, ! raw bytes. A field with its own table is a nested message.
     private static readonly Shape Metadata = new(
         (1, "name", null), (2, "generateName", null), (3, "namespace", null), (11, "labels{}", null),
         (12, "annotations{}", null));
@@ -56,7 +56,7 @@ internal static class ProtobufBodies
         ["ClusterRoleBinding"] = Binding,
     };
 
-    /// <exception cref="RefusedException">It is of another kind, or broken.</exception>
+    /// <exception cref="RefusedException">The body is malformed or its kind is unsupported.</exception>
     public static JsonObject Read(byte[] body)
     {
         if (!body.AsSpan().StartsWith(Magic))

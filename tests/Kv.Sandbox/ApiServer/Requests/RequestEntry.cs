@@ -8,8 +8,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Sandbox.ApiServer.Requests;
 
-/// <summary>Where every request comes in: finds out who asks and what for, and turns refusals into Status
-/// objects.</summary>
+/// <summary>Authenticates and routes every request, and converts errors to Status objects.</summary>
 internal sealed class RequestEntry(ServerParts parts, ResourceCalls resources, string address)
 {
     private const string AggregatedForm = "as=APIGroupDiscoveryList";

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Sandbox.ApiServer.Requests;
 
-/// <summary>Does what a request for objects asks, if whoever asks may.</summary>
+/// <summary>Authorizes and handles resource requests.</summary>
 internal sealed class ResourceCalls : IDisposable
 {
     private readonly ServerParts _parts;
@@ -145,7 +145,7 @@ internal sealed class ResourceCalls : IDisposable
             }
             catch (RefusedException fault) when (fault.Code == 404)
             {
-                // Somebody else was faster.
+                // Another client deleted or changed the object first.
             }
         }
 

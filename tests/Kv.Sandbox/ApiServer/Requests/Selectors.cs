@@ -5,7 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Requests;
 
-/// <summary>Which objects a list or a watch wants, by their labels and some of their fields.</summary>
+/// <summary>The label and field selectors of a list or watch.</summary>
 internal sealed partial class Selectors
 {
     private static readonly string[] KnownFields = ["metadata.name", "metadata.namespace", "spec.nodeName",
@@ -14,7 +14,7 @@ internal sealed partial class Selectors
 
     private readonly List<Func<JsonObject, bool>> _tests = [];
 
-    /// <summary>The only name that fits; null if there may be several.</summary>
+    /// <summary>The only name that can match; null if several can.</summary>
     public string? Name { get; private set; }
 
     /// <exception cref="RefusedException">A selector cannot be read.</exception>
@@ -30,7 +30,7 @@ internal sealed partial class Selectors
 
     public bool Fit(JsonObject value) => _tests.TrueForAll(test => test(value));
 
-    /// <summary>Whether labels fit a selector of an object, as in a service or a disruption budget.</summary>
+    /// <summary>Whether labels match an object's label selector, such as a disruption budget's.</summary>
     public static bool Fit(JsonObject? selector, JsonNode? labels)
     {
         foreach ((string name, string value) in selector.Pairs("matchLabels"))
@@ -54,7 +54,7 @@ internal sealed partial class Selectors
 
     private static IEnumerable<string> SplitRequirements(string text)
     {
-        // Commas in parentheses part values, others part requirements.
+        // Commas inside parentheses separate values; the others separate requirements.
         int depth = 0;
         int start = 0;
         for (int at = 0; at <= text.Length; at++)

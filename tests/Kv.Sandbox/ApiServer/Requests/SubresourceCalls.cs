@@ -7,7 +7,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Requests;
 
-/// <summary>The subresources that are not parts of the object itself.</summary>
+/// <summary>Handles subresources that are not part of the object, such as logs, evictions and tokens.</summary>
 internal sealed class SubresourceCalls(ServerParts parts, ObjectWriter writer, ObjectRemover remover) : IDisposable
 {
     private const long TokenSecondsByDefault = 3600;

@@ -5,11 +5,11 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
 
-/// <summary>What is filled in and what is refused for built-in kinds: not all that a cluster checks, but what an
-/// operator can trip over.</summary>
+/// <summary>Defaulting and validation for built-in kinds. Implements only the checks that an operator is likely to hit.
+/// </summary>
 internal static class BuiltInRules
 {
-    /// <summary>Fills in what a new object lacks.</summary>
+    /// <summary>Applies defaults to a new object.</summary>
     public static void Prepare(ResourceType type, JsonObject value, ServiceAddresses addresses)
     {
         switch (type.Kind)
@@ -56,7 +56,7 @@ internal static class BuiltInRules
         }
     }
 
-    /// <summary>What is done to the new form of an object that is there already.</summary>
+    /// <summary>Applies defaults to an updated object.</summary>
     public static void PrepareUpdate(ResourceType type, JsonObject value)
     {
         if (type.Kind == "Secret")
@@ -67,7 +67,7 @@ internal static class BuiltInRules
             DefinitionRules.Prepare(value);
     }
 
-    /// <param name="old">What is replaced; null for what is new.</param>
+    /// <param name="old">The stored object; null on creation.</param>
     public static IEnumerable<FieldFault> FindFaults(ResourceType type, JsonObject value, JsonObject? old) =>
         type.Kind switch
         {

@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
 
-/// <summary>Claims of volumes: they say how much they want, and later only that they want more.</summary>
+/// <summary>Validates PersistentVolumeClaims. A claim must request a size, and updates may only expand it.</summary>
 internal static class ClaimRules
 {
     private const string ImmutableFault = "spec is immutable after creation except resources.requests and "
@@ -31,7 +31,7 @@ internal static class ClaimRules
         (Quantity.TryRead(old.At("status", "capacity", "storage"), out Quantity has) && size < has)
         || (Quantity.TryRead(old.At("spec", "resources", "requests", "storage"), out Quantity had) && size < had);
 
-    // A claim without a class or a volume may get one.
+    // Returns the immutable part of the spec. The class and volume are excluded because they may be set later.
     private static JsonObject Fixed(JsonObject claim)
     {
         JsonObject spec = claim.Map("spec")?.Copy() ?? [];

@@ -4,11 +4,10 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
 
-/// <summary>Definitions of custom resources: their names are always free here, so they are established at
-/// once.</summary>
+/// <summary>Defaulting for CRDs. Name conflicts are not checked, so a CRD is established immediately.</summary>
 internal static class DefinitionRules
 {
-    /// <summary>Keeps a definition until its objects are gone.</summary>
+    /// <summary>Blocks a CRD's deletion until its objects are deleted.</summary>
     public const string Finalizer = "customresourcecleanup.apiextensions.k8s.io";
 
     public static void Prepare(JsonObject definition)

@@ -5,7 +5,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
 
-/// <summary>Deployments: the defaults, and the selector that must choose their own pods and never changes.</summary>
+/// <summary>Defaulting and validation for Deployments. The selector is immutable and must match the pod template.
+/// </summary>
 internal static class DeploymentRules
 {
     public static void Prepare(JsonObject deployment, bool isNew)

@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
 
-/// <summary>Jobs: the defaults, and the labels by which a job finds its pods.</summary>
+/// <summary>Defaulting for Jobs, including the labels that link a Job to its pods.</summary>
 internal static class JobRules
 {
     public static void Prepare(JsonObject job)

@@ -7,14 +7,14 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
 
-/// <summary>What objects, labels and annotations may be called.</summary>
+/// <summary>Validates the names of objects, labels and annotations.</summary>
 internal static partial class ObjectNames
 {
     private const int SuffixLength = 5;
     private const int GeneratedPrefixMax = 58;
     private const string Letters = "bcdfghjklmnpqrstvwxz2456789";
 
-    /// <summary>A name that begins as wanted and ends by chance.</summary>
+    /// <summary>Appends a random suffix to a generateName prefix.</summary>
     public static string Generate(string prefix) =>
         prefix[..Math.Min(prefix.Length, GeneratedPrefixMax)] + RandomNumberGenerator.GetString(Letters, SuffixLength);
 

@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
 
-/// <summary>Pods: defaults as the API gives them, and a spec that hardly changes.</summary>
+/// <summary>Defaulting and validation for pods, whose spec is mostly immutable.</summary>
 internal static class PodRules
 {
     private const string UpdateFault = "pod updates may not change fields other than `spec.containers[*].image`,"
@@ -21,7 +21,7 @@ internal static class PodRules
         pod["status"] = new JsonObject { ["phase"] = "Pending", ["qosClass"] = QualityOf(spec) };
     }
 
-    /// <summary>Fills in the spec of a pod, also that of a template.</summary>
+    /// <summary>Applies defaults to the spec of a pod or pod template.</summary>
     public static void PrepareSpec(JsonObject spec)
     {
         spec.Default("restartPolicy", "Always");
@@ -127,7 +127,7 @@ internal static class PodRules
             variable.Map("valueFrom", "fieldRef")?.Default("apiVersion", "v1");
     }
 
-    /// <summary>The spec without what may change.</summary>
+    /// <summary>The immutable part of the spec.</summary>
     private static JsonObject Fixed(JsonObject pod)
     {
         JsonObject spec = pod.Map("spec")?.Copy() ?? [];

@@ -2,8 +2,8 @@ using System.Security.Cryptography;
 
 namespace Kv.Sandbox.ApiServer.Rules;
 
-/// <summary>Addresses for services, all on this machine: 127.N.128.0 and up, where N is the sandbox's own. Chosen by
-/// chance among 32 thousand, which a sandbox never comes near to using up.</summary>
+/// <summary>Allocates Service IPs in 127.N.128.0/17, where N identifies the sandbox. They are random; with 32,000
+/// addresses, collisions are unlikely.</summary>
 internal sealed class ServiceAddresses(byte network)
 {
     public string Next() =>

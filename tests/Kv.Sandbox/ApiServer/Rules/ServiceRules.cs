@@ -4,7 +4,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
 
-/// <summary>Services: ports, and an address that stays.</summary>
+/// <summary>Defaulting and validation for Services: their ports and the immutable cluster IP.</summary>
 internal static class ServiceRules
 {
     public static void Prepare(JsonObject service, ServiceAddresses addresses)

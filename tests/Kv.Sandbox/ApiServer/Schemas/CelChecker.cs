@@ -2,8 +2,7 @@ using Kv.Sandbox.ApiServer.Cel;
 
 namespace Kv.Sandbox.ApiServer.Schemas;
 
-/// <summary>Finds, before any value is there, what would never have one: unknown functions, unknown variables, and
-/// fields that the schema does not have.</summary>
+/// <summary>Statically checks a CEL expression for unknown functions, variables and fields.</summary>
 internal sealed class CelChecker
 {
     private readonly Dictionary<string, Schema?> _scope;
@@ -42,7 +41,7 @@ internal sealed class CelChecker
         _ => [],
     };
 
-    /// <summary>The schema of what an expression stands for; null where it is not known.</summary>
+    /// <summary>The schema of an expression's result; null if unknown.</summary>
     private Schema? Visit(CelNode node)
     {
         switch (node)
@@ -78,7 +77,7 @@ internal sealed class CelChecker
         if (target.AdditionalProperties is not null)
             return target.AdditionalProperties;
 
-        // The fields that every object has need not stand in its schema.
+        // These standard fields need not be declared in the schema.
         if (field is "metadata" or "apiVersion" or "kind")
             return null;
         if (IsMetadata(target))

@@ -5,8 +5,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Schemas;
 
-/// <summary>A rule of x-kubernetes-validations. One that cannot be evaluated here has no <see cref="_node"/>, and is
-/// refused with the definition that it stands in.</summary>
+/// <summary>An x-kubernetes-validations rule. If it is unsupported, <see cref="_node"/> is null and its CRD is
+/// rejected.</summary>
 internal sealed class CelRule
 {
     private readonly CelNode? _node;
@@ -38,12 +38,12 @@ internal sealed class CelRule
 
     public string Expression { get; }
 
-    /// <summary>Whether it compares with what was there before, and so says nothing about what is new.</summary>
+    /// <summary>Whether the rule uses oldSelf, and so is skipped on creation.</summary>
     public bool IsTransition { get; }
 
     public static CelRule Read(JsonObject source) => new(source);
 
-    /// <summary>Why it cannot be evaluated for what a schema describes; null if it can.</summary>
+    /// <summary>Why the rule is invalid for this schema; null if it is valid.</summary>
     public string? FindFault(Schema schema)
     {
         if (_fault is not null)
@@ -57,7 +57,7 @@ internal sealed class CelRule
         return null;
     }
 
-    /// <summary>Judges a value; null if it is right.</summary>
+    /// <summary>Validates a value. Returns null if it passes.</summary>
     public FieldFault? Judge(string path, JsonNode? value, JsonNode? old)
     {
         if (_node is null || (IsTransition && old is null))
@@ -106,7 +106,7 @@ internal sealed class CelRule
             }
             catch (CelException)
             {
-                // The fixed message has to do.
+                // Fall back to the static message.
             }
         }
 

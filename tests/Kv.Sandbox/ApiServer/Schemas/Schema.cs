@@ -2,21 +2,20 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Sandbox.ApiServer.Schemas;
 
-/// <summary>A structural schema, or a part of one: what a custom resource may look like, what is filled in, and how
-/// its lists and maps are merged.</summary>
+/// <summary>A node of a structural schema, with its validation, defaults and merge strategy.</summary>
 internal sealed class Schema
 {
-    /// <summary>As the definition has it.</summary>
+    /// <summary>The schema's JSON from the CRD.</summary>
     public required JsonObject Source { get; init; }
 
-    /// <summary>object, array, string, integer, number or boolean; empty where any will do.</summary>
+    /// <summary>object, array, string, integer, number or boolean; empty for any type.</summary>
     public string Type { get; init; } = "";
 
     public IReadOnlyDictionary<string, Schema> Properties { get; init; } = new Dictionary<string, Schema>();
 
     public Schema? Items { get; init; }
 
-    /// <summary>Of the values of a map with free keys.</summary>
+    /// <summary>The schema of a map's values.</summary>
     public Schema? AdditionalProperties { get; init; }
 
     /// <summary>additionalProperties: true.</summary>
@@ -50,7 +49,7 @@ internal sealed class Schema
 
     public Schema? Not { get; init; }
 
-    /// <summary>Whether fields of a map are free: nothing is known about them.</summary>
+    /// <summary>Whether the object may have arbitrary fields without a schema.</summary>
     public bool IsOpen => PreservesUnknown || AllowsAnyProperty || (Type == "object" && Properties.Count == 0
         && AdditionalProperties is null);
 }

@@ -2,13 +2,12 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Sandbox.ApiServer.Schemas;
 
-/// <summary>What a schema does to an object before it is judged: fields it does not know go, fields that have a
-/// default and are missing come.</summary>
+/// <summary>Prunes unknown fields and applies defaults before validation.</summary>
 internal static class SchemaFilling
 {
     private static readonly string[] ObjectFields = ["apiVersion", "kind", "metadata"];
 
-    /// <summary>Removes what the schema does not know; the names of what went.</summary>
+    /// <summary>Removes unknown fields and returns their paths.</summary>
     public static IReadOnlyList<string> Prune(Schema schema, JsonObject root)
     {
         List<string> gone = [];
@@ -35,7 +34,7 @@ internal static class SchemaFilling
     {
         foreach ((string name, Schema property) in schema.Properties)
         {
-            // An explicit null counts as missing where null is no value.
+            // An explicit null counts as missing unless the field is nullable.
             bool isMissing = !map.TryGetPropertyValue(name, out JsonNode? value)
                 || (value is null && !property.IsNullable);
             if (isMissing && property.Default is not null)

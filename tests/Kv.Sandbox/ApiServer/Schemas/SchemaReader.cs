@@ -5,8 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Schemas;
 
-/// <summary>Reads the schema of a custom resource and finds what makes it not structural, or what its rules say that
-/// cannot be evaluated.</summary>
+/// <summary>Parses a CRD's schema. Reports non-structural parts and invalid CEL rules.</summary>
 internal sealed class SchemaReader
 {
     private const int DepthMax = 100;
@@ -32,7 +31,8 @@ internal sealed class SchemaReader
         return schema;
     }
 
-    /// <param name="isLogical">Whether it stands in allOf, anyOf, oneOf or not, where only values are judged.</param>
+    /// <param name="isLogical">Whether the schema is inside allOf, anyOf, oneOf or not, where it only validates values.
+    /// </param>
     private Schema Read(JsonObject source, string path, bool isLogical, int depth)
     {
         if (depth > DepthMax)

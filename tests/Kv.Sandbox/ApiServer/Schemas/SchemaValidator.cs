@@ -5,13 +5,13 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Schemas;
 
-/// <summary>Judges an object by a schema: types and limits first, and then, unless what they rely on is wrong, the
-/// rules.</summary>
+/// <summary>Validates an object against a schema: first types and limits, then the CEL rules unless earlier errors
+/// prevent that.</summary>
 internal sealed class SchemaValidator(string root)
 {
     private readonly List<FieldFault> _faults = [];
 
-    /// <param name="old">What is replaced; null for what is new.</param>
+    /// <param name="old">The stored value; null on creation.</param>
     public IReadOnlyList<FieldFault> Validate(Schema schema, JsonNode? value, JsonNode? old)
     {
         Visit(schema, value, root);
@@ -148,7 +148,7 @@ internal sealed class SchemaValidator(string root)
         }
     }
 
-    /// <summary>Which element of the old list an element was; only lists with keys can tell.</summary>
+    /// <summary>Finds an item's counterpart in the old list. Only items of keyed lists can be matched.</summary>
     private static JsonObject? FindOld(Schema schema, JsonNode? item, JsonNode? old) => schema.ListType == "map"
         ? old.Items().FirstOrDefault(
             each => schema.ListMapKeys.All(key => JsonFields.AreSame(each[key], item.At(key))))

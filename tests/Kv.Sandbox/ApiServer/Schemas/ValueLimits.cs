@@ -92,7 +92,8 @@ internal static class ValueLimits
             yield return $"should have at most {most} properties";
     }
 
-    /// <summary>The formats that Kubernetes checks, as far as they are used; the others are only notes.</summary>
+    /// <summary>Checks the formats that Kubernetes validates and this project uses. Other formats are ignored.
+    /// </summary>
     private static bool HasFormat(string format, string text) => format switch
     {
         "date-time" => DateTimeOffset.TryParse(

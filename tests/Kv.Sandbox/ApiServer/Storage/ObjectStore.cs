@@ -10,9 +10,8 @@ using Mvccpb;
 
 namespace Kv.Sandbox.ApiServer.Storage;
 
-/// <summary>Objects in a node, one key each, as kube-apiserver keeps them in etcd. A revision of the node is a
-/// resource version: that of an object is the revision of its last change, that of a list the revision at which it was
-/// read. Writes are transactions that compare the revision which the writer has seen.</summary>
+/// <summary>Stores objects in kv-node, one per key, as kube-apiserver does in etcd. An object's resource version is its
+/// mod revision, and a list's is the revision of the read. Writes are compare-and-swap transactions.</summary>
 internal sealed class ObjectStore : IDisposable
 {
     private const int MessageBytesMax = 64 * 1024 * 1024;
@@ -37,11 +36,11 @@ internal sealed class ObjectStore : IDisposable
         return answer.Kvs.Count == 0 ? null : ToObject(answer.Kvs[0]);
     }
 
-    /// <summary>Reads a page of what has a prefix.</summary>
-    /// <param name="after">Only keys behind this one.</param>
+    /// <summary>Reads a page of objects under a prefix.</summary>
+    /// <param name="after">The page starts after this key.</param>
     /// <param name="limit">Zero for all.</param>
-    /// <param name="revision">Zero for the newest.</param>
-    /// <exception cref="RevisionGoneException">That revision was compacted.</exception>
+    /// <param name="revision">Zero for the latest.</param>
+    /// <exception cref="RevisionGoneException">The revision was compacted.</exception>
     public async Task<StoredList> ListAsync(
         string prefix, string? after, long limit, long revision, CancellationToken cancelled)
     {
@@ -64,7 +63,6 @@ internal sealed class ObjectStore : IDisposable
         }
     }
 
-    /// <summary>The newest revision of the store.</summary>
     public async Task<long> GetRevisionAsync(CancellationToken cancelled)
     {
         RangeResponse answer = await _kv.RangeAsync(
@@ -72,8 +70,8 @@ internal sealed class ObjectStore : IDisposable
         return answer.Header.Revision;
     }
 
-    /// <summary>Writes an object if it has not changed since; null if it has. Zero stands for an object that is not
-    /// there.</summary>
+    /// <summary>Writes an object if it is at the expected revision, where zero means absent. Returns null on a
+    /// conflict.</summary>
     public async Task<StoredObject?> TryPutAsync(
         string key, JsonObject value, long expected, CancellationToken cancelled)
     {
@@ -94,8 +92,8 @@ internal sealed class ObjectStore : IDisposable
         return new StoredObject(key, copy, answer.Header.Revision);
     }
 
-    /// <summary>Deletes an object if it has not changed since; the revision of the deletion, or null if it
-    /// has.</summary>
+    /// <summary>Deletes an object if it is at the expected revision. Returns the deletion's revision, or null on a
+    /// conflict.</summary>
     public async Task<long?> TryDeleteAsync(string key, long expected, CancellationToken cancelled)
     {
         var delete = new RequestOp
@@ -106,18 +104,17 @@ internal sealed class ObjectStore : IDisposable
         return answer.Succeeded ? answer.Header.Revision : null;
     }
 
-    /// <summary>Forgets what is older than a revision.</summary>
     public async Task CompactAsync(long revision, CancellationToken cancelled) =>
         await _kv.CompactAsync(new CompactionRequest { Revision = revision }, cancellationToken: cancelled);
 
-    /// <summary>All changes of what has a prefix, from a revision on, until it is given up. News of progress come
-    /// whenever <paramref name="progress"/> ticks.</summary>
+    /// <summary>Streams changes under a prefix, from a revision until cancelled. Requests a progress notification every
+    /// <paramref name="progress"/>.</summary>
     /// <exception cref="RevisionGoneException">The revision was compacted.</exception>
     public async IAsyncEnumerable<StoredChange> WatchAsync(
         string prefix, long from, TimeSpan progress, [EnumeratorCancellation] CancellationToken cancelled)
     {
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call = _watch.Watch(cancellationToken: cancelled);
-        // A watcher of a revision that is still to come is told of no progress, in etcd too: so from one before.
+        // Start one revision earlier: as in etcd, a watch from a future revision gets no progress notifications.
         await call.RequestStream.WriteAsync(ToWatch(prefix, Math.Max(1, from - 1)), cancelled);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
         Task asking = AskForProgressAsync(call.RequestStream, progress, ended.Token);
@@ -160,7 +157,7 @@ internal sealed class ObjectStore : IDisposable
         catch (Exception fault) when (
             fault is OperationCanceledException or RpcException or InvalidOperationException or IOException)
         {
-            // The watch has ended; who reads it learns why.
+            // The watch has ended; its reader gets the error.
         }
     }
 
@@ -202,7 +199,7 @@ internal sealed class ObjectStore : IDisposable
         if (change.Type == Event.Types.EventType.Put)
             return new StoredChange(ToObject(change.Kv).Value, before, revision);
 
-        // The last state of an object that is gone carries the revision at which it went.
+        // A deleted object's final state carries the revision of the deletion.
         if (before is not null)
             SetRevision(before, revision);
         return new StoredChange(Now: null, before, revision);
@@ -218,8 +215,8 @@ internal sealed class ObjectStore : IDisposable
     private static void SetRevision(JsonObject value, long revision) =>
         value.Ensure("metadata")["resourceVersion"] = revision.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>The first key behind all that have a prefix; prefixes end in '/', so the last byte has a
-    /// successor.</summary>
+    /// <summary>The range end for a prefix. Prefixes end in '/', so incrementing the last byte cannot overflow.
+    /// </summary>
     private static ByteString EndOf(string prefix)
     {
         byte[] end = System.Text.Encoding.UTF8.GetBytes(prefix);

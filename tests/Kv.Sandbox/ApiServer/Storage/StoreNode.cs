@@ -4,8 +4,7 @@ using Kv.Sandbox.ControlPlane;
 
 namespace Kv.Sandbox.ApiServer.Storage;
 
-/// <summary>The node that stores the objects: a process of our own kv-node, alone in its cluster, on an address of
-/// this machine only.</summary>
+/// <summary>The one-member kv-node process that stores the API objects. It listens only on a local address.</summary>
 internal sealed class StoreNode : IAsyncDisposable
 {
     private static readonly TimeSpan StartMax = TimeSpan.FromSeconds(30);
@@ -22,13 +21,13 @@ internal sealed class StoreNode : IAsyncDisposable
 
     public int ProcessId => _process.Id;
 
-    /// <summary>Where the program is: beside this one, unless <c>KV_NODE</c> names another build, such
-    /// as one that was compiled ahead of time.</summary>
+    /// <summary>The kv-node next to this program, unless <c>KV_NODE</c> names another build, such as a precompiled one.
+    /// </summary>
     public static string Program => Environment.GetEnvironmentVariable("KV_NODE") is { Length: > 0 } other
         ? Path.GetFullPath(other)
         : Path.Combine(AppContext.BaseDirectory, "kv-node");
 
-    /// <summary>Starts it with its data in a directory, and returns once it serves.</summary>
+    /// <summary>Starts the node on a data directory and waits until it serves.</summary>
     public static async Task<StoreNode> StartAsync(string directory, IPAddress address, CancellationToken cancelled)
     {
         string client = $"http://{address}:{FreePort(address)}";
@@ -55,7 +54,6 @@ internal sealed class StoreNode : IAsyncDisposable
         }
     }
 
-    /// <summary>A port that nobody listens on.</summary>
     public static int FreePort(IPAddress address)
     {
         using var probe = new TcpListener(address, port: 0);

@@ -5,7 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Types;
 
-/// <summary>What kubectl prints of the built-in kinds between the name and the age.</summary>
+/// <summary>The kubectl columns of built-in kinds.</summary>
 internal static class BuiltInColumns
 {
     private const string None = "<none>";

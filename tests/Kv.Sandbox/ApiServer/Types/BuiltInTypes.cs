@@ -1,13 +1,13 @@
 namespace Kv.Sandbox.ApiServer.Types;
 
-/// <summary>The kinds that this server has from the start: those that an operator and its pods need.</summary>
+/// <summary>The built-in kinds that this server supports: those that an operator and its pods need.</summary>
 internal static class BuiltInTypes
 {
     public const string RbacGroup = "rbac.authorization.k8s.io";
     public const string DefinitionGroup = "apiextensions.k8s.io";
     public const string EventGroup = "events.k8s.io";
 
-    /// <summary>Kinds that are asked, not stored.</summary>
+    /// <summary>Review kinds, which are evaluated and never stored.</summary>
     public static readonly IReadOnlyList<ResourceType> Reviews =
     [
         Review("authorization.k8s.io", "SelfSubjectAccessReview", "selfsubjectaccessreviews", isNamespaced: false),
@@ -62,7 +62,7 @@ internal static class BuiltInTypes
             HasStatus = true, Categories = ["all"], Columns = BuiltInColumns.Deployments,
             Scale = new ScalePaths(".spec.replicas", ".status.replicas", null),
         },
-        // Deployments do without them here, but clients that wait for a deployment look for its sets.
+        // Deployments here do not need ReplicaSets, but clients that wait for a Deployment look for them.
         Of("apps", "ReplicaSet", "replicasets", "rs") with { HasStatus = true },
         Of(RbacGroup, "Role", "roles"),
         Of(RbacGroup, "RoleBinding", "rolebindings"),

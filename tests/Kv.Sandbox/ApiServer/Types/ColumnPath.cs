@@ -5,8 +5,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Types;
 
-/// <summary>The part of JSONPath that printer columns use: fields, indexes, [*], and filters that compare one field
-/// with a text.</summary>
+/// <summary>The JSONPath subset used by printer columns: fields, indexes, [*], and filters that compare a field with a
+/// string.</summary>
 internal sealed partial class ColumnPath
 {
     private readonly List<Match> _steps;
@@ -31,7 +31,7 @@ internal sealed partial class ColumnPath
         return path is not null;
     }
 
-    /// <summary>What is at the path; several values become a text with blanks, as kubectl prints it.</summary>
+    /// <summary>The value at the path. Multiple matches are joined with spaces, as kubectl prints them.</summary>
     public JsonNode? Find(JsonNode root)
     {
         List<JsonNode> found = [root];

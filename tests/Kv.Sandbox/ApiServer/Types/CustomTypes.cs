@@ -8,7 +8,7 @@ namespace Kv.Sandbox.ApiServer.Types;
 /// <summary>Reads custom resource definitions.</summary>
 internal static class CustomTypes
 {
-    /// <summary>What is wrong with a definition; its schemas are read for it.</summary>
+    /// <summary>Validates a CRD, including its schemas.</summary>
     public static IReadOnlyList<FieldFault> FindFaults(JsonObject definition)
     {
         List<FieldFault> faults = [];
@@ -46,7 +46,7 @@ internal static class CustomTypes
         return faults;
     }
 
-    /// <summary>The kinds that a definition without faults adds.</summary>
+    /// <summary>The resource types that a valid CRD defines.</summary>
     public static IReadOnlyList<ResourceType> Read(JsonObject definition)
     {
         JsonNode? names = definition.At("spec", "names");

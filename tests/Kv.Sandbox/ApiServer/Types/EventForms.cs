@@ -3,8 +3,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Types;
 
-/// <summary>Events are served in two groups and stored once, in the form of the core group; some fields have another
-/// name in each.</summary>
+/// <summary>Converts events between the core group and events.k8s.io, which name some fields differently. Events are
+/// stored in the core form.</summary>
 internal static class EventForms
 {
     private static readonly (string Core, string Served)[] Names =

@@ -3,7 +3,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Types;
 
-/// <summary>How a pod is, in the one word that kubectl prints.</summary>
+/// <summary>Computes kubectl's STATUS column for a pod.</summary>
 internal static class PodPhase
 {
     public static string Of(JsonObject pod)

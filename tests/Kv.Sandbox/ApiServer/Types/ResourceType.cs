@@ -3,7 +3,7 @@ using Kv.Sandbox.ApiServer.Schemas;
 
 namespace Kv.Sandbox.ApiServer.Types;
 
-/// <summary>One kind of object in one version of its group, as it is served.</summary>
+/// <summary>A served kind in one group version.</summary>
 internal sealed record ResourceType(string Group, string Version, string Kind, string Plural)
 {
     public bool IsNamespaced { get; init; } = true;
@@ -18,19 +18,19 @@ internal sealed record ResourceType(string Group, string Version, string Kind, s
 
     public ScalePaths? Scale { get; init; }
 
-    /// <summary>Of a custom resource; null for what is built in.</summary>
+    /// <summary>The schema of a custom resource; null for built-in kinds.</summary>
     public Schema? Schema { get; init; }
 
-    /// <summary>What kubectl prints of it, apart from name and age; null for a kind that shows only these.</summary>
+    /// <summary>The kubectl columns; null to show only name and age.</summary>
     public IReadOnlyList<PrintedColumn>? Columns { get; init; }
 
-    /// <summary>Whether a client may replace an object without naming the version that it replaces.</summary>
+    /// <summary>Whether an update may omit the resource version.</summary>
     public bool AllowsUnconditionalUpdate => Schema is null;
 
-    /// <summary>Under which its objects are stored; the versions of a group share it.</summary>
+    /// <summary>The key prefix in the store, shared by all versions of the kind.</summary>
     public required string StoragePrefix { get; init; }
 
-    /// <summary>How an object is rewritten between what is served and what is stored, when these differ.</summary>
+    /// <summary>Converts between the served and stored forms, if they differ.</summary>
     public ObjectConversion? Conversion { get; init; }
 
     public IReadOnlyList<string> Verbs { get; init; } = AllVerbs;
@@ -38,7 +38,7 @@ internal sealed record ResourceType(string Group, string Version, string Kind, s
     public static IReadOnlyList<string> AllVerbs { get; } =
         ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"];
 
-    /// <summary>As messages name it: with the group, if it has one.</summary>
+    /// <summary>The plural with its group, as used in messages.</summary>
     public string QualifiedPlural => Group.Length == 0 ? Plural : $"{Plural}.{Group}";
 
     public string ApiVersion => Group.Length == 0 ? Version : $"{Group}/{Version}";
@@ -46,26 +46,26 @@ internal sealed record ResourceType(string Group, string Version, string Kind, s
     public string KeyOf(string space, string name) =>
         IsNamespaced ? $"{StoragePrefix}{space}/{name}" : StoragePrefix + name;
 
-    /// <summary>Where all objects, or those of one namespace, are stored.</summary>
+    /// <summary>The key prefix for all objects, or for those in one namespace.</summary>
     public string PrefixOf(string space) =>
         IsNamespaced && space.Length > 0 ? $"{StoragePrefix}{space}/" : StoragePrefix;
 }
 
-/// <summary>Where a kind keeps what its scale subresource shows.</summary>
+/// <summary>The field paths that back the scale subresource.</summary>
 internal sealed record ScalePaths(string SpecReplicas, string StatusReplicas, string? Selector);
 
-/// <summary>A column of what kubectl prints.</summary>
-/// <param name="Path">A JSONPath; unused if there is a <see cref="Cell"/>.</param>
-/// <param name="Priority">Above zero for columns of the wide form only.</param>
+/// <summary>A kubectl output column.</summary>
+/// <param name="Path">A JSONPath; unused if <see cref="Cell"/> is set.</param>
+/// <param name="Priority">Above zero for columns shown only with -o wide.</param>
 internal sealed record PrintedColumn(string Name, string Type, string Path, int Priority = 0)
 {
     public string Description { get; init; } = "";
 
     public string Format { get; init; } = "";
 
-    /// <summary>What the column shows of an object.</summary>
+    /// <summary>Computes the column's value for an object.</summary>
     public Func<JsonObject, JsonNode?>? Cell { get; init; }
 }
 
-/// <summary>A pair of rewritings that undo each other.</summary>
+/// <summary>Conversions between an object's served and stored forms.</summary>
 internal sealed record ObjectConversion(Func<JsonObject, JsonObject> ToStored, Func<JsonObject, JsonObject> ToServed);

@@ -1,7 +1,7 @@
 namespace Kv.Sandbox.ApiServer.Types;
 
-/// <summary>All kinds that are served now. Custom ones come and go while requests are under way, so a request sees one
-/// snapshot of the table.</summary>
+/// <summary>The currently served kinds. CRDs can change during a request, so readers see an immutable snapshot.
+/// </summary>
 internal sealed class TypeTable
 {
     private volatile Snapshot _now = new(BuiltInTypes.All, BuiltInTypes.Reviews,
@@ -10,17 +10,17 @@ internal sealed class TypeTable
 
     public IReadOnlyList<ResourceType> All => _now.All;
 
-    /// <summary>All, with those that can only be asked.</summary>
+    /// <summary>All kinds, including the review kinds.</summary>
     public IEnumerable<ResourceType> Discovered => _now.All.Concat(BuiltInTypes.Reviews);
 
     public ResourceType? Find(string group, string version, string plural) =>
         _now.ByPath.GetValueOrDefault((group, version, plural));
 
-    /// <summary>By kind, as owner references and manifests name a type.</summary>
+    /// <summary>Finds a type by apiVersion and kind, as in owner references and manifests.</summary>
     public ResourceType? FindKind(string apiVersion, string kind) =>
         _now.All.FirstOrDefault(type => type.ApiVersion == apiVersion && type.Kind == kind);
 
-    /// <summary>Puts the versions of a definition in the place of those it had; none removes it.</summary>
+    /// <summary>Replaces a CRD's served versions. An empty list removes the CRD.</summary>
     public void Replace(string definition, IReadOnlyList<ResourceType> types)
     {
         lock (_gate)

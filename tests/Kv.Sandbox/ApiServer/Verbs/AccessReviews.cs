@@ -5,7 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>Answers questions about access: may I, may they, who am I, whose token is this.</summary>
+/// <summary>Handles access, identity and token reviews.</summary>
 internal sealed class AccessReviews(ServerParts parts)
 {
     public async Task<JsonObject> AnswerAsync(ApiCall call, JsonObject review)

@@ -7,8 +7,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>Deletes a pod if the disruption budgets that cover it leave room; each eviction takes from that room until
-/// the budget's status is computed anew.</summary>
+/// <summary>Deletes a pod if its disruption budgets allow it. Each eviction decrements the allowed disruptions until
+/// the budget's status is recomputed.</summary>
 internal sealed class Eviction(ServerParts parts, ObjectWriter writer, ObjectRemover remover)
 {
     public async Task<JsonObject> EvictAsync(ApiCall call, JsonObject body)

@@ -7,14 +7,13 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>The fields of an object that the server keeps: identity, times, generation, and what a write may not
-/// touch.</summary>
+/// <summary>Maintains server-managed metadata (UID, timestamps and generation) and protects it from writes.</summary>
 internal static class ObjectMetadata
 {
     private static readonly string[] Kept =
         ["uid", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "generation", "generateName"];
 
-    /// <summary>Gives a new object its identity.</summary>
+    /// <summary>Initializes a new object's metadata.</summary>
     public static void Begin(JsonObject metadata)
     {
         if (metadata.Text("name") is not { Length: > 0 } && metadata.Text("generateName") is { Length: > 0 } prefix)
@@ -30,7 +29,8 @@ internal static class ObjectMetadata
         metadata["generation"] = 1;
     }
 
-    /// <summary>What an update makes of an object: only what this way of writing may change.</summary>
+    /// <summary>Builds the updated object, taking only the fields that this resource or subresource may change.
+    /// </summary>
     public static JsonObject Carry(ResourceType type, JsonObject old, JsonObject wanted, string subresource)
     {
         JsonObject next;
@@ -57,7 +57,7 @@ internal static class ObjectMetadata
         return next;
     }
 
-    /// <summary>Counts up if what is wanted has changed, which is all but metadata and status.</summary>
+    /// <summary>Increments the generation if anything other than metadata and status changed.</summary>
     public static void CountGeneration(ResourceType type, JsonObject old, JsonObject next)
     {
         bool countsAll = type.Kind is not ("Pod" or "Node" or "Event" or "ConfigMap" or "Secret" or "Endpoints");
@@ -107,7 +107,7 @@ internal static class ObjectMetadata
         }
     }
 
-    // Built-in kinds let their status be written with labels and annotations, custom ones do not.
+    // A status update may also change labels and annotations, but only for built-in kinds.
     private static void CarryStatusMetadata(ResourceType type, JsonObject wanted, JsonObject next)
     {
         JsonObject metadata = next.Ensure("metadata");

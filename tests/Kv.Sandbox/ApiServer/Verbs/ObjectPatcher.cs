@@ -8,8 +8,9 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>Patches objects in the four ways there are.</summary>
-/// <param name="requireCreation">Refuses who may not create: to apply what is not there is to create it.</param>
+/// <summary>Handles the four patch types.</summary>
+/// <param name="requireCreation">Checks the create permission, which an apply needs if the object does not exist.
+/// </param>
 internal sealed class ObjectPatcher(ObjectWriter writer, Func<ApiCall, Task> requireCreation)
 {
     private const string ApplyType = "application/apply-patch+yaml";
@@ -29,8 +30,8 @@ internal sealed class ObjectPatcher(ObjectWriter writer, Func<ApiCall, Task> req
         return (changed, false);
     }
 
-    /// <summary>What a body of a media type does to an object.</summary>
-    /// <exception cref="RefusedException">It is no patch.</exception>
+    /// <summary>Parses a patch into a function that applies it.</summary>
+    /// <exception cref="RefusedException">The patch is invalid.</exception>
     public static Func<JsonObject, JsonObject> ToChange(ResourceType type, string mediaType, byte[] body)
     {
         switch (mediaType)

@@ -7,8 +7,8 @@ using Kv.Sandbox.ApiServer.Storage;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>Reads one object or a list. A list in pages is read at the revision of its first page, which the token for
-/// the next page carries.</summary>
+/// <summary>Handles get and list requests. All pages are read at the first page's revision, which the continue token
+/// carries.</summary>
 internal sealed class ObjectReader(ServerParts parts)
 {
     public async Task<JsonObject> GetAsync(ApiCall call)
@@ -18,7 +18,7 @@ internal sealed class ObjectReader(ServerParts parts)
         return ObjectWriter.ToServed(call.Type, found.Value);
     }
 
-    /// <summary>The objects that a call wants, and the metadata of their list.</summary>
+    /// <summary>Returns the matching objects and the list metadata.</summary>
     public async Task<(IReadOnlyList<JsonObject> Items, JsonObject Metadata)> ListAsync(ApiCall call)
     {
         var selectors = Selectors.Parse(call.Query("labelSelector"), call.Query("fieldSelector"));
@@ -80,7 +80,7 @@ internal sealed class ObjectReader(ServerParts parts)
         }
 
 
-        // Every list here is the newest, which is not older than any version; only an exact one is read as it was.
+        // Read the latest state, which satisfies NotOlderThan. Only Exact reads an older revision.
         return (match == "Exact" ? version : 0, null);
     }
 

@@ -7,7 +7,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>Deletes objects: at once, or, where something has to be done before, by marking them.</summary>
+/// <summary>Deletes objects, or sets their deletion timestamp if finalizers or a grace period apply.</summary>
 internal sealed class ObjectRemover(ServerParts parts, ObjectWriter writer)
 {
     private const int AttemptsMax = 20;
@@ -62,7 +62,7 @@ internal sealed class ObjectRemover(ServerParts parts, ObjectWriter writer)
         bool isMarked = metadata.Text("deletionTimestamp") is not null;
         if (isMarked)
         {
-            // Once begun, the time left can only become shorter.
+            // A repeated delete can only shorten the grace period.
             if (type.Kind == "Pod" && grace < metadata.Number("deletionGracePeriodSeconds"))
                 SetDeadline(metadata, grace);
             return next;
@@ -95,7 +95,7 @@ internal sealed class ObjectRemover(ServerParts parts, ObjectWriter writer)
         metadata["deletionGracePeriodSeconds"] = grace;
     }
 
-    // Where no process can be running, nobody needs time to end it.
+    // A finished or unscheduled pod has no process, so it needs no grace period.
     private static long GraceOf(JsonObject pod, JsonObject options)
     {
         bool isDone = pod.Text("status", "phase") is "Succeeded" or "Failed";

@@ -8,8 +8,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>Creates and changes objects. Each write ends in one transaction that compares the version that was read;
-/// where the client did not name a version, a change by somebody else in between starts it anew.</summary>
+/// <summary>Creates and updates objects with compare-and-swap transactions. A conflict is retried unless the client
+/// specified a resource version.</summary>
 internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses)
 {
     private const int AttemptsMax = 20;
@@ -47,8 +47,8 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         return ToServed(type, stored.Value);
     }
 
-    /// <summary>Changes an object into what <paramref name="change"/> makes of it.</summary>
-    /// <param name="change">Gets a copy of the object as it is stored.</param>
+    /// <summary>Replaces an object with the result of <paramref name="change"/>.</summary>
+    /// <param name="change">Receives a copy of the stored object.</param>
     public async Task<JsonObject> UpdateAsync(
         ResourceType type,
         string space,
@@ -82,7 +82,7 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         throw RefusedException.Changed(type, name);
     }
 
-    /// <summary>An object as clients of a kind see it.</summary>
+    /// <summary>Converts a stored object to its served form.</summary>
     public static JsonObject ToServed(ResourceType type, JsonObject value)
     {
         JsonObject served = type.Conversion?.ToServed(value) ?? value;
@@ -93,7 +93,7 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         return served;
     }
 
-    /// <summary>Stores what became of an object: nothing any more, if all that it waited for is gone.</summary>
+    /// <summary>Stores the object, or deletes it if nothing blocks its pending deletion any more.</summary>
     public async Task<JsonObject?> TryStoreAsync(
         ResourceType type, string key, JsonObject next, long expected, CancellationToken cancelled)
     {
@@ -182,7 +182,7 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
             $"unable to create new content in namespace {space} because it is being terminated", details);
     }
 
-    // A patch carries the version that was just read, unless the client wishes for another.
+    // A patched object has the version that was just read, unless the patch sets another.
     private static void RequireVersion(ResourceType type, string name, StoredObject current, JsonObject wanted)
     {
         string? version = wanted.Text("metadata", "resourceVersion");
@@ -209,7 +209,7 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         return next;
     }
 
-    /// <summary>Prunes, fills in and judges.</summary>
+    /// <summary>Prunes, defaults and validates the object.</summary>
     private static void Complete(ResourceType type, JsonObject value, JsonObject? old, WriteOptions options)
     {
         List<FieldFault> faults = [.. ObjectMetadata.FindFaults(value, old)];
@@ -258,7 +258,7 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
     {
         return JsonFields.AreSame(Plain(old), Plain(next));
 
-        // Times in managedFields alone are no change.
+        // A difference only in managedFields timestamps does not count as a change.
         static JsonObject Plain(JsonObject value)
         {
             JsonObject copy = value.Copy();

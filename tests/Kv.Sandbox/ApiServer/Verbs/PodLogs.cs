@@ -8,8 +8,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>Fetches what a container has printed from the kubelet of its node, whose address the node object
-/// tells.</summary>
+/// <summary>Proxies container logs from the kubelet, at the address in the pod's Node object.</summary>
 internal sealed class PodLogs(ServerParts parts) : IDisposable
 {
     private readonly HttpClient _http = new() { Timeout = Timeout.InfiniteTimeSpan };

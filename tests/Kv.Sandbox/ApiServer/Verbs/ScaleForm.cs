@@ -5,7 +5,7 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>An object as its scale: how many replicas it wants and has.</summary>
+/// <summary>Implements the scale subresource.</summary>
 internal static class ScaleForm
 {
     public static JsonObject Of(ResourceType type, JsonObject value)
@@ -27,8 +27,8 @@ internal static class ScaleForm
         };
     }
 
-    /// <summary>Changes how many an object wants.</summary>
-    /// <param name="change">Gets the scale as it is.</param>
+    /// <summary>Updates an object's desired replica count.</summary>
+    /// <param name="change">Receives the current Scale.</param>
     public static JsonObject Change(ResourceType type, JsonObject value, Func<JsonObject, JsonObject> change)
     {
         JsonObject scale = change(Of(type, value));

@@ -4,6 +4,6 @@ using Kv.Sandbox.ApiServer.Types;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>What all verbs work with.</summary>
+/// <summary>The components shared by all request handlers.</summary>
 internal sealed record ServerParts(
     ObjectStore Store, TypeTable Types, AccessRules Access, Tokens Tokens, TimeSpan BookmarkInterval);

@@ -9,8 +9,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>Sends the changes of a kind as they happen, one JSON a line. What a change is depends on the selectors: an
-/// object that ceases to fit is deleted as far as this watcher is concerned.</summary>
+/// <summary>Streams watch events, one JSON object per line. An object that stops matching the selectors is reported as
+/// deleted.</summary>
 internal sealed class WatchStream
 {
     private const int TimeoutSecondsByDefault = 1800;
@@ -31,7 +31,7 @@ internal sealed class WatchStream
         _table = TableForm.Of(call);
     }
 
-    /// <summary>Sends until the client leaves, its time is over, or the changes it asks for are gone.</summary>
+    /// <summary>Streams until the client disconnects, the watch times out, or its revision is compacted.</summary>
     public async Task RunAsync()
     {
         long timeout = _call.Number("timeoutSeconds", TimeoutSecondsByDefault);
@@ -56,7 +56,7 @@ internal sealed class WatchStream
             fault is OperationCanceledException
             || (fault is RpcException { StatusCode: StatusCode.Cancelled } && ended.IsCancellationRequested))
         {
-            // The time is over, or nobody listens any more.
+            // The watch timed out or the client disconnected.
         }
     }
 

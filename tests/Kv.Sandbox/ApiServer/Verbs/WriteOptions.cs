@@ -5,16 +5,16 @@ using Kv.Sandbox.ApiServer.Types;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
 
-/// <summary>How a write is meant.</summary>
+/// <summary>The options of a write request.</summary>
 /// <param name="FieldValidation">Strict, Warn or Ignore.</param>
-/// <param name="Warn">Tells the client something without refusing.</param>
+/// <param name="Warn">Sends a warning to the client.</param>
 internal sealed record WriteOptions(
     string Manager, string Subresource, bool IsDryRun, string FieldValidation, bool IsForced, Action<string> Warn)
 {
-    /// <summary>Whether it is a server-side apply, which says itself who manages what.</summary>
+    /// <summary>Whether this is a server-side apply, which updates managedFields itself.</summary>
     public bool IsApply { get; init; }
 
-    /// <exception cref="RefusedException">An option has a value that it cannot have.</exception>
+    /// <exception cref="RefusedException">An option has an invalid value.</exception>
     public static WriteOptions Of(ApiCall call)
     {
         string dryRun = call.Query("dryRun");
@@ -40,7 +40,7 @@ internal sealed record WriteOptions(
             call.Warn);
     }
 
-    /// <summary>For writes of the server itself.</summary>
+    /// <summary>Options for the server's own writes.</summary>
     public static WriteOptions Internal(string manager) => new(
         manager, Subresource: "", IsDryRun: false, FieldValidation: "Ignore", IsForced: true, Warn: _ => { });
 
