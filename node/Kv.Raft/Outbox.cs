@@ -9,7 +9,7 @@ internal sealed class Outbox
 
     public bool IsEmpty => _messages.Count == 0 && _afterPersist.Count == 0;
 
-    public bool HasPromises => _afterPersist.Count > 0;
+    public bool HasMessagesAfterPersist => _afterPersist.Count > 0;
 
     public void Send(Message message) => _messages.Add(message);
 

@@ -55,7 +55,7 @@ public sealed class RaftNode
     public long LogBytes => _state.Log.Bytes;
 
     /// <summary>Returns the index just before the newest <c>bytes</c> bytes of the log.</summary>
-    public ulong FindBehind(long bytes) => _state.Log.FindBehind(bytes);
+    public ulong IndexBeforeLastBytes(long bytes) => _state.Log.IndexBeforeLastBytes(bytes);
 
     /// <summary>The lowest match index among the followers that replicate from this leader's log; null if there are
     /// none.</summary>
@@ -159,7 +159,7 @@ public sealed class RaftNode
         _state.Log.TakeUnwritten(output);
         TakeStates(output);
         bool isNothingPending = !output.MustSync && _state.Writes.IsEmpty;
-        if (output.MustSync || (_state.Outbox.HasPromises && !isNothingPending))
+        if (output.MustSync || (_state.Outbox.HasMessagesAfterPersist && !isNothingPending))
             output.WriteNumber = _state.Writes.Add(_state.Log.Written, Term, _state.Vote);
 
         _state.Outbox.MoveTo(output, isNothingPending);

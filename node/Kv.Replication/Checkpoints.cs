@@ -51,13 +51,13 @@ public sealed class Checkpoints(
         files.RecordOwn(writer, snapshot, members, observer);
         writer.ReleaseTo(snapshot.Index);
         if (options.SegmentsMax > 0)
-            TellPurged(files.LogDirectory, writer.Purge(options.SegmentsMax));
-        TellPurged(files.Directory, files.Purge(snapshot.Index, options.SnapFilesMax));
+            ReportPurged(files.LogDirectory, writer.Purge(options.SegmentsMax));
+        ReportPurged(files.Directory, files.Purge(snapshot.Index, options.SnapFilesMax));
         Volatile.Write(ref _isUnderWay, false);
         inbox.Post(ReplicaEvent.SnapshotTaken(snapshot.Index));
     }
 
-    private void TellPurged(string directory, int count)
+    private void ReportPurged(string directory, int count)
     {
         if (count > 0)
             observer?.OnPurged(directory, count);

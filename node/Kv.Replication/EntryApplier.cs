@@ -25,7 +25,7 @@ public sealed class EntryApplier(
 
     public ForwardedRequests Forwarded => _forwarded;
 
-    public void Apply(Turn turn) => lane.Post(() =>
+    public void Apply(RaftBatch turn) => lane.Post(() =>
     {
         if (turn.Output.Snapshot is { } snapshot)
             Install(snapshot);

@@ -17,11 +17,11 @@ public sealed class Replica
     private readonly ILog _log;
     private readonly IStateMachine _store;
     private readonly ReplicaOptions _options;
-    private readonly Stack<Turn> _idleTurns = new();
+    private readonly Stack<RaftBatch> _idleTurns = new();
     private readonly TimeoutReasons _reasons;
     private readonly PendingRequests _pending;
     private readonly PendingReads _reads;
-    private readonly SnapshotSends _sends;
+    private readonly SnapshotTransferTracker _sends;
     private ulong _applied;
     private ulong _compactTo;
     private HardState? _unwrittenState;
@@ -42,7 +42,7 @@ public sealed class Replica
         _reasons = new TimeoutReasons(raft, network, options);
         _pending = new PendingRequests(raft, store.Forwarded, _reasons, options.RequestTicksMax, options.ElectionTicks);
         _reads = new PendingReads(ids, options.RequestTicksMax, options.ReadRetryTicks);
-        _sends = new SnapshotSends((long)(options.SnapshotKept / options.TickInterval));
+        _sends = new SnapshotTransferTracker((long)(options.SnapshotKept / options.TickInterval));
     }
 
     /// <summary>The part of this member's state that any thread may read.</summary>
@@ -67,7 +67,7 @@ public sealed class Replica
 
         // Take the output once for all events, so that entries are written, sent and applied in batches.
         CampaignIfAlone();
-        while (Carry())
+        while (DispatchOutput())
             CampaignIfAlone();
         View.Publish(_raft, _applied, _ownTermStart);
     }
@@ -80,10 +80,10 @@ public sealed class Replica
                 _pending.Propose((Proposal)happened.Subject!);
                 break;
             case EventKind.Persisted:
-                OnPersisted((Turn)happened.Subject!);
+                OnPersisted((RaftBatch)happened.Subject!);
                 break;
             case EventKind.Applied:
-                OnApplied((Turn)happened.Subject!);
+                OnApplied((RaftBatch)happened.Subject!);
                 break;
             case EventKind.Received:
                 OnReceived((Message)happened.Subject!);
@@ -154,7 +154,7 @@ public sealed class Replica
             _raft.Step(message);
     }
 
-    private void OnPersisted(Turn turn)
+    private void OnPersisted(RaftBatch turn)
     {
         foreach (Message promise in turn.Output.MessagesAfterPersist)
             _network.Send(promise);
@@ -167,7 +167,7 @@ public sealed class Replica
         Return(turn);
     }
 
-    private void OnApplied(Turn turn)
+    private void OnApplied(RaftBatch turn)
     {
         _applied = turn.Output.Snapshot is { } snapshot ? snapshot.Id.Index : turn.Output.Committed[^1].Index;
         _raft.OnApplied(_applied);
@@ -210,7 +210,7 @@ public sealed class Replica
     {
         ulong keep = _options.CatchUpEntries;
         ulong tooMany = index > keep ? index - keep : 0;
-        ulong tooLarge = Math.Min(index, _raft.FindBehind(_options.CatchUpBytesMax));
+        ulong tooLarge = Math.Min(index, _raft.IndexBeforeLastBytes(_options.CatchUpBytesMax));
         _compactTo = Math.Max(_compactTo, Math.Max(tooMany, tooLarge));
         Compact();
     }
@@ -242,9 +242,9 @@ public sealed class Replica
     }
 
     // Takes one output from Raft and dispatches it. Returns false if there was none.
-    private bool Carry()
+    private bool DispatchOutput()
     {
-        Turn turn = _idleTurns.TryPop(out Turn? idle) ? idle : new Turn();
+        RaftBatch turn = _idleTurns.TryPop(out RaftBatch? idle) ? idle : new RaftBatch();
         Output output = turn.Output;
         if (!_raft.TakeOutput(output))
         {
@@ -316,7 +316,7 @@ public sealed class Replica
         View.OnSoftState(soft, _raft.Term, leaderChanged);
     }
 
-    private void Return(Turn turn)
+    private void Return(RaftBatch turn)
     {
         turn.Holders--;
         if (turn.Holders == 0)

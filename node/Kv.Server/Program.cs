@@ -13,11 +13,11 @@ internal static class Program
         (string program, string[] arguments) = InvokedName.Resolve(commandLine);
         if (program == InvokedName.Etcdctl)
             return await Etcdctl.RunAsync(arguments, new CertificateReader());
-        if (program == InvokedName.Etcdutl || NodeCommands.AreMeant(arguments))
+        if (program == InvokedName.Etcdutl || NodeCommands.IsCommand(arguments))
             return new NodeCommands(new RealDisk(), Console.Out, Console.Error).Run(arguments);
         if (arguments is ["probe", string url])
             return await HealthProbe.RunAsync(url, Console.Out, Console.Error);
-        if (Proxy.ProxyCommands.AreMeant(arguments))
+        if (Proxy.ProxyCommands.IsCommand(arguments))
             return await Proxy.ProxyCommands.RunAsync(arguments);
 
         return await ServerMain.RunAsync(program, arguments);

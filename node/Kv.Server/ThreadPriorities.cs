@@ -14,7 +14,7 @@ internal static partial class ThreadPriorities
 
     /// <summary>Lowers the priority of the calling thread and of any threads it starts later. Failure is ignored.
     /// </summary>
-    public static void GiveWay() => _ = SetPriority(Process, Self, Niceness);
+    public static void LowerPriority() => _ = SetPriority(Process, Self, Niceness);
 
     [LibraryImport("libc", EntryPoint = "setpriority")]
     private static partial int SetPriority(int which, uint who, int niceness);

@@ -11,7 +11,7 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
     private const int FileMode = 0x180; // 0600
     private const int DirectoryMode = 0x1C0; // 0700
 
-    private readonly Shredder _shredder = new();
+    private readonly LargeFileDeleter _shredder = new();
 
     public bool FileExists(string path) => File.Exists(path);
 

@@ -18,8 +18,8 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
         if (Switch("OTEL_SDK_DISABLED"))
             return TelemetrySettings.Off;
 
-        bool exportsTraces = IsAsked("TRACES") || flags is not null;
-        bool exportsMetrics = IsAsked("METRICS");
+        bool exportsTraces = IsSignalEnabled("TRACES") || flags is not null;
+        bool exportsMetrics = IsSignalEnabled("METRICS");
         if (!exportsTraces && !exportsMetrics)
             return TelemetrySettings.Off;
         return new TelemetrySettings
@@ -31,7 +31,7 @@ public sealed class OtelVariables(Func<string, string?> environment, ICollection
     }
 
     /// <summary>Whether a signal is enabled, either by naming an exporter or by setting an endpoint.</summary>
-    private bool IsAsked(string signal)
+    private bool IsSignalEnabled(string signal)
     {
         string name = $"OTEL_{signal}_EXPORTER";
         string[] exporters = (Text(name) ?? "")

@@ -108,7 +108,7 @@ public sealed class KubernetesClient : IKubernetesClient
 
         using var response = await _transport.OpenAsync(request, cancellationToken);
         await using var stream = await response.Content.ReadAsStreamAsync(cancellationToken);
-        var idle = new IdleLimit(options.IdleMax ?? IdleMax, _time);
+        var idle = new IdleTimeout(options.IdleMax ?? IdleMax, _time);
         var frames = WatchFrames.ReadAsync<TEntity>(
             stream, request.ToString(), idle, options.OnUnreadable, cancellationToken);
         await foreach (var happened in frames)

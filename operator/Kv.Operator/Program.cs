@@ -17,7 +17,7 @@ internal static class Program
 {
     private const int ExitFailed = 1;
     private const int ExitRefused = 2;
-    private const int RunsTold = 3;
+    private const int RunsPrinted = 3;
 
     private static async Task<int> Main(string[] arguments)
     {
@@ -26,9 +26,9 @@ internal static class Program
             case ["crds", .. string[] folder]:
                 return WriteDefinitions(folder);
             case ["schedule", string fields]:
-                return TellRuns(fields, timeZone: null);
+                return PrintRuns(fields, timeZone: null);
             case ["schedule", string fields, string timeZone]:
-                return TellRuns(fields, timeZone);
+                return PrintRuns(fields, timeZone);
             case ["probe", string url]:
                 return await HealthProbe.RunAsync(url, Console.Out, Console.Error);
             case ["--help" or "-h" or "help", ..]:
@@ -53,13 +53,13 @@ internal static class Program
     }
 
     /// <summary>Prints the next runs, using the operator's own cron parser and time zone data.</summary>
-    private static int TellRuns(string fields, string? timeZone)
+    private static int PrintRuns(string fields, string? timeZone)
     {
         try
         {
             var schedule = CronSchedule.Parse(fields, timeZone);
             DateTimeOffset? next = schedule.Next(DateTimeOffset.UtcNow);
-            for (int run = 0; run < RunsTold && next is { } time; run++, next = schedule.Next(time))
+            for (int run = 0; run < RunsPrinted && next is { } time; run++, next = schedule.Next(time))
                 Console.Out.WriteLine(time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture));
             return 0;
         }

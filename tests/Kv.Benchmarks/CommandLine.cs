@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using Kv.Benchmarks.Loads;
-using Kv.Benchmarks.Measures;
+using Kv.Benchmarks.Measurements;
 
 namespace Kv.Benchmarks;
 

@@ -50,7 +50,7 @@ public sealed partial class TidyTests
     private static readonly (string Path, string Banned, string Reason)[] Exceptions =
     [
         ("tests/Kv.Node.Tests/TidyTests.cs", "", "names what it bans"),
-        ("node/Kv.Storage/Shredder.cs", "Thread.Sleep(", "nothing is waited for: others are to have the disk"),
+        ("node/Kv.Storage/LargeFileDeleter.cs", "Thread.Sleep(", "nothing is waited for: others are to have the disk"),
         ("tests/Kv.Interop.Tests/Chaos/FaultProxy.cs", "Task.Delay(", "a link that is cut lasts until the proxy stops"),
         ("tests/Kv.Interop.Tests/Chaos/Pump.cs", "Task.Delay(", "how slow a link is is its fault"),
         ("tests/Kv.Interop.Tests/Chaos/Flow.cs", "Task.Delay(", "how slow a link is is its fault"),
@@ -85,7 +85,7 @@ public sealed partial class TidyTests
     [InlineData("node/Kv.Server/A.cs", "public sealed class LeaseHelper(int x)")]
     [InlineData("node/Kv.Server/A.cs", "internal sealed partial class Server")]
     [InlineData("node/Kv.Server/A.cs", "    #region Fields")]
-    public void Each_rule_finds_what_it_is_for(string path, string line) => Assert.Single(Findings((path, [line])));
+    public void Each_rule_detects_a_violation(string path, string line) => Assert.Single(Findings((path, [line])));
 
     [Fact]
     public void Long_lines_files_and_methods_are_found()

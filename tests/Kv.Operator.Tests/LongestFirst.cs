@@ -18,7 +18,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Long =
     [
-        PatientCollection.Name, nameof(StormTests), nameof(CrashTests), nameof(InstallTests),
+        UntimedScenarioCollection.Name, nameof(StormTests), nameof(CrashTests), nameof(InstallTests),
         nameof(RecoveryScenarios), nameof(NodeLossTests), nameof(ContainerTests),
     ];
 

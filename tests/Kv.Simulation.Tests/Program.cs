@@ -6,5 +6,5 @@ namespace Kv.Simulation.Tests;
 internal static class Program
 {
     public static async Task<int> Main(string[] arguments) =>
-        RunCommand.IsMeant(arguments) ? RunCommand.Run(arguments) : await ConsoleRunner.Run(arguments);
+        RunCommand.IsSimulatorCommand(arguments) ? RunCommand.Run(arguments) : await ConsoleRunner.Run(arguments);
 }

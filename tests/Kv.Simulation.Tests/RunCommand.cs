@@ -22,7 +22,7 @@ internal static class RunCommand
         ["--seed", "--hours", "--seconds", "--seeds", "--from", "--threads", "--failures", "--trace"];
 
     /// <summary>Whether the arguments are for the simulator rather than the test runner.</summary>
-    public static bool IsMeant(string[] arguments) => arguments is [var first, ..] && Names.Contains(first);
+    public static bool IsSimulatorCommand(string[] arguments) => arguments is [var first, ..] && Names.Contains(first);
 
     public static int Run(string[] arguments)
     {

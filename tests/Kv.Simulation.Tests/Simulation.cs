@@ -23,7 +23,7 @@ internal sealed class Simulation : IDisposable
     private readonly Cluster _cluster;
     private readonly WatchedRevisions _watched;
     private readonly ClientLink _link;
-    private readonly FaultMaker _faults;
+    private readonly FaultInjector _faults;
     private readonly List<KvClient> _clients = [];
     private readonly List<WatchingClient> _watchers = [];
     private readonly List<Action> _stops = [];
@@ -41,7 +41,7 @@ internal sealed class Simulation : IDisposable
         _cluster = new Cluster(_world, hosts, _plan.LinkDelay, _plan.Founders);
         _watched = new WatchedRevisions(_history);
         _link = new ClientLink(_world, _cluster);
-        _faults = new FaultMaker(_world, _cluster, _link, _plan.FaultKinds, _plan.FaultPause);
+        _faults = new FaultInjector(_world, _cluster, _link, _plan.FaultKinds, _plan.FaultPause);
         _members = new MembershipClient(_world, _cluster, _link)
         {
             IsStopped = !_plan.ChangesMembers,
@@ -112,7 +112,7 @@ internal sealed class Simulation : IDisposable
         _world.RunFor(_plan.Duration);
         _faults.Stop();
         _stops.ForEach(static stop => stop());
-        var settlement = new Settlement(_world, _cluster, _members);
+        var settlement = new ConvergenceCheck(_world, _cluster, _members);
         settlement.Reach();
         if (_plan.EndsWithCrash)
         {

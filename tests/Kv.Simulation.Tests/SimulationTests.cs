@@ -25,7 +25,7 @@ public sealed class SimulationTests
     /// <summary>Checks determinism. The compared reports include a hash of the whole trace.</summary>
     [Theory]
     [Seeds(5)]
-    public void A_seed_is_a_run(int seed) => Assert.Equal(Simulation.Run(seed), Simulation.Run(seed));
+    public void A_seed_is_deterministic(int seed) => Assert.Equal(Simulation.Run(seed), Simulation.Run(seed));
 
     private static double? Setting(string variable) =>
         double.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out double number)

@@ -15,7 +15,7 @@ public sealed class RawLoad
     private readonly Socket _socket;
     private readonly byte[] _batch;
     private readonly List<int> _streamOffsets = [];
-    private readonly StreamEnds _ends;
+    private readonly StreamEndReader _ends;
     private int _nextStream = 1;
 
     /// <param name="socket">A new connection.</param>
@@ -25,7 +25,7 @@ public sealed class RawLoad
     public RawLoad(Socket socket, string path, byte[] message, int answerBytesMax)
     {
         _socket = socket;
-        _ends = new StreamEnds(socket);
+        _ends = new StreamEndReader(socket);
         var batch = new List<byte>();
         for (int call = 0; call < BatchCalls; call++)
         {

@@ -8,7 +8,7 @@ namespace Kv.Testing;
 /// </summary>
 public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
 {
-    private readonly SimulatedNames _names = new();
+    private readonly SimulatedDirectories _names = new();
     private readonly List<SimulatedContent> _contents = [];
     private bool _isOff;
 

@@ -16,12 +16,12 @@ public sealed class TestAuthority
 
     /// <param name="issuer">The parent CA, or null for a self-signed root.</param>
     public TestAuthority(string name = "test authority", TestAuthority? issuer = null)
-        : this(name, new CertificateWishes { IsAuthority = true }, issuer)
+        : this(name, new TestCertificateOptions { IsAuthority = true }, issuer)
     {
     }
 
     /// <summary>Creates a CA with custom, possibly invalid, certificate options.</summary>
-    public TestAuthority(string name, CertificateWishes wishes, TestAuthority? issuer)
+    public TestAuthority(string name, TestCertificateOptions wishes, TestAuthority? issuer)
     {
         _issuer = issuer;
         Certificate = Make(name, wishes, issuer);
@@ -34,9 +34,9 @@ public sealed class TestAuthority
     /// <summary>This CA and its parents, excluding the root, which the verifier must already trust.</summary>
     private string ChainPem => _issuer is null ? "" : Pem + _issuer.ChainPem;
 
-    public TestCertificate Issue(string commonName, CertificateWishes? wishes = null)
+    public TestCertificate Issue(string commonName, TestCertificateOptions? wishes = null)
     {
-        X509Certificate2 certificate = Make(commonName, wishes ?? new CertificateWishes(), this);
+        X509Certificate2 certificate = Make(commonName, wishes ?? new TestCertificateOptions(), this);
         return new TestCertificate(certificate, certificate.ExportCertificatePem() + "\n" + ChainPem);
     }
 
@@ -51,7 +51,7 @@ public sealed class TestAuthority
 
     public static string ToPem(byte[] revocationList) => PemEncoding.WriteString("X509 CRL", revocationList) + "\n";
 
-    private static X509Certificate2 Make(string commonName, CertificateWishes wishes, TestAuthority? issuer)
+    private static X509Certificate2 Make(string commonName, TestCertificateOptions wishes, TestAuthority? issuer)
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         DateTimeOffset from = now + wishes.From;
@@ -75,7 +75,7 @@ public sealed class TestAuthority
         return rsa is null ? bare.CopyWithPrivateKey(ec) : bare.CopyWithPrivateKey(rsa);
     }
 
-    private static void Extend(CertificateRequest request, CertificateWishes wishes)
+    private static void Extend(CertificateRequest request, TestCertificateOptions wishes)
     {
         if (wishes.HasConstraints)
             request.CertificateExtensions.Add(new X509BasicConstraintsExtension(wishes.IsAuthority, false, 0, true));
@@ -112,7 +112,7 @@ public sealed class TestAuthority
 }
 
 /// <summary>Options for a test certificate. The defaults produce a valid one.</summary>
-public sealed record CertificateWishes
+public sealed record TestCertificateOptions
 {
     /// <summary>The DNS names and IP addresses for the SAN extension.</summary>
     public IReadOnlyList<string> Hosts { get; init; } = [];

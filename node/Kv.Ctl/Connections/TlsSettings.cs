@@ -58,7 +58,7 @@ internal sealed class TlsSettings
     {
         if (certificate is null || chain is null)
             return "tls: the server sent no certificate";
-        if (!CertificateNames.AreFor(certificate, host))
+        if (!CertificateNames.MatchesHost(certificate, host))
             return $"x509: certificate is not valid for {host}";
         if (_anchors is not null)
             return _anchors.FindFault(certificate, chain, CertificateUse.Serving);

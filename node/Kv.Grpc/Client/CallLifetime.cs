@@ -25,8 +25,8 @@ internal sealed class CallLifetime : IDisposable
             : null;
         _throwsCancelled = throwsCancelled;
         WaitsForReady = options.IsWaitForReady;
-        _channelLink = channelClosed.UnsafeRegister(static lifetime => ((CallLifetime)lifetime!).GiveUp(), this);
-        _link = _cancelled.UnsafeRegister(static lifetime => ((CallLifetime)lifetime!).GiveUp(), this);
+        _channelLink = channelClosed.UnsafeRegister(static lifetime => ((CallLifetime)lifetime!).CancelCall(), this);
+        _link = _cancelled.UnsafeRegister(static lifetime => ((CallLifetime)lifetime!).CancelCall(), this);
         if (Remaining is not { } remaining)
             return;
         if (remaining <= TimeSpan.Zero)
@@ -36,7 +36,7 @@ internal sealed class CallLifetime : IDisposable
     }
 
     /// <summary>Fires when the caller cancels the call or its deadline expires.</summary>
-    public CancellationToken GivenUp => _source.Token;
+    public CancellationToken CallCancelled => _source.Token;
 
     public bool WaitsForReady { get; }
 
@@ -44,7 +44,7 @@ internal sealed class CallLifetime : IDisposable
 
     public CallOutcome? Outcome => Volatile.Read(ref _outcome);
 
-    public void GiveUp()
+    public void CancelCall()
     {
         _isGivenUp = true;
         _source.Cancel();

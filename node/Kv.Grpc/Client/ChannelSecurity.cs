@@ -61,7 +61,7 @@ internal sealed class ChannelSecurity
                 bool isTrusted = anchors is null
                     ? errors == SslPolicyErrors.None
                     : shown is X509Certificate2 certificate && chain is not null
-                        && CertificateNames.AreFor(certificate, host)
+                        && CertificateNames.MatchesHost(certificate, host)
                         && anchors.FindFault(certificate, chain, CertificateUse.Serving) is null;
                 return isTrusted && (verify is null || verify(new VerifyPeerContext(host, PemEncodingOf(shown))));
             },

@@ -117,7 +117,7 @@ internal sealed class ClientCall<TRequest, TResponse> : IAsyncStreamReader<TResp
         Justification = "Top of a call: whatever fails becomes the status of this call.")]
     private async Task<CallResponse> SendAsync(Func<HttpContent> content)
     {
-        CancellationToken given = _lifetime.GivenUp;
+        CancellationToken given = _lifetime.CallCancelled;
         HttpResponseMessage? http = null;
         try
         {
@@ -149,13 +149,13 @@ internal sealed class ClientCall<TRequest, TResponse> : IAsyncStreamReader<TResp
     private async ValueTask<(bool IsThere, TResponse? Message)> ReadAsync(CancellationToken cancelled)
     {
         using CancellationTokenRegistration giveUp = cancelled.UnsafeRegister(
-            static lifetime => ((CallLifetime)lifetime!).GiveUp(),
+            static lifetime => ((CallLifetime)lifetime!).CancelCall(),
             _lifetime);
         CallResponse response = await _response;
         (bool IsThere, TResponse? Message) read;
         try
         {
-            read = await response.ReadAsync(_method.ResponseMarshaller, _reading, _lifetime.GivenUp);
+            read = await response.ReadAsync(_method.ResponseMarshaller, _reading, _lifetime.CallCancelled);
         }
         catch (Exception fault)
         {

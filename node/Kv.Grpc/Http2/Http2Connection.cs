@@ -81,7 +81,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     public Task Ended => _ended.Task;
 
     /// <summary>When data last arrived from the client, as a value of <see cref="Environment.TickCount64"/>.</summary>
-    public long HeardAt { get; private set; } = Environment.TickCount64;
+    public long LastReceivedAt { get; private set; } = Environment.TickCount64;
 
     public void Start() => Work();
 
@@ -187,7 +187,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         do
         {
             RunCalls();
-            TakeTurns();
+            RunIoLoop();
         }
         while (!_begun.IsEmpty);
     }
@@ -246,7 +246,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     }
 
     // The thread that raises the count from zero runs the I/O loop until the count is zero again.
-    private void TakeTurns()
+    private void RunIoLoop()
     {
         if (Interlocked.Increment(ref _turnsWanted) != 1)
             return;
@@ -255,14 +255,14 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         {
             seen = Volatile.Read(ref _turnsWanted);
             if (!_isOver)
-                Turn();
+                RunIoLoopOnce();
         }
         while (Interlocked.Add(ref _turnsWanted, -seen) != 0);
     }
 
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a connection: whatever goes wrong ends it and no other.")]
-    private void Turn()
+    private void RunIoLoopOnce()
     {
         try
         {
@@ -274,7 +274,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
 
             if (_isInputHere)
                 TakeInput();
-            else if (_isHeldBack && (_mayReadOn || !HasEnoughToDo(more: 0)))
+            else if (_isHeldBack && (_mayReadOn || !ShouldPauseReading(more: 0)))
                 Read();
             while (!_isOver && _signalled.TryDequeue(out Http2Stream? stream))
                 _session.Take(stream, stream.TakeSignals());
@@ -315,7 +315,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         Send();
     }
 
-    private bool HasEnoughToDo(int more) =>
+    private bool ShouldPauseReading(int more) =>
         _backpressure is not null && _load.Calls + more >= Backpressure.CallsFree && _backpressure.IsNeeded();
 
     private void Read()
@@ -338,14 +338,14 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     {
         _isInputHere = false;
         ReadResult read = _reading.GetResult();
-        HeardAt = Environment.TickCount64;
+        LastReceivedAt = Environment.TickCount64;
         long taken = _session.Receive(read.Buffer, Backpressure.CallsFree);
         bool isAll = taken == read.Buffer.Length;
         _connection.Transport.Input.AdvanceTo(read.Buffer.GetPosition(Math.Max(taken, 0)));
-        bool isEnough = HasEnoughToDo(more: _session.Begun.Count);
+        bool isEnough = ShouldPauseReading(more: _session.Begun.Count);
         foreach (Http2Stream stream in _session.Begun)
         {
-            stream.BeSeen();
+            stream.ExposeToApplication();
             _begun.Enqueue(stream);
         }
 

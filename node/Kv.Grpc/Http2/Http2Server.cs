@@ -6,7 +6,7 @@ namespace Kv.Grpc.Http2;
 /// <summary>Accepts and serves HTTP/2 connections.</summary>
 internal sealed class Http2Server(CallApplication application, GrpcServerOptions options) : IDisposable
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdleCheckInterval = TimeSpan.FromSeconds(1);
 
     // A connection whose client does not read cannot be flushed, and is reset after this time.
     private static readonly TimeSpan HangUpMax = TimeSpan.FromMilliseconds(500);
@@ -15,9 +15,9 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
     private readonly List<Task> _accepting = [];
     private Timer? _looking;
 
-    public void Serve(SortingPort port)
+    public void Serve(MultiplexedPort port)
     {
-        _looking ??= new Timer(_ => LookForSilence(), null, LookEvery, LookEvery);
+        _looking ??= new Timer(_ => CheckIdleConnections(), null, IdleCheckInterval, IdleCheckInterval);
         _accepting.Add(AcceptAsync(port));
     }
 
@@ -44,7 +44,7 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
             connection.Abort();
     }
 
-    private async Task AcceptAsync(SortingPort port)
+    private async Task AcceptAsync(MultiplexedPort port)
     {
         while (await port.NextAsync(isHttp2: true, CancellationToken.None) is { } accepted)
             _ = ServeAsync(accepted);
@@ -60,14 +60,14 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
     }
 
     // Each connection maps to the time of its unanswered keepalive ping, or to 0 if there is none.
-    private void LookForSilence()
+    private void CheckIdleConnections()
     {
         long now = Environment.TickCount64;
         foreach ((Http2Connection connection, long askedAt) in _connections)
         {
-            if (now - connection.HeardAt >= LookEvery.TotalMilliseconds)
+            if (now - connection.LastReceivedAt >= IdleCheckInterval.TotalMilliseconds)
                 connection.ReadOn();
-            if (askedAt != 0 && connection.HeardAt >= askedAt)
+            if (askedAt != 0 && connection.LastReceivedAt >= askedAt)
             {
                 _connections[connection] = 0;
             }
@@ -75,7 +75,7 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
             {
                 connection.Abort();
             }
-            else if (askedAt == 0 && now - connection.HeardAt >= options.KeepAlivePingDelay.TotalMilliseconds)
+            else if (askedAt == 0 && now - connection.LastReceivedAt >= options.KeepAlivePingDelay.TotalMilliseconds)
             {
                 _connections[connection] = now;
                 connection.Ping();

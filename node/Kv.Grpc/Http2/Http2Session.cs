@@ -20,7 +20,7 @@ internal sealed unsafe class Http2Session : IDisposable
     private static readonly nint Options = MakeOptions();
 
     private readonly Http2Connection _connection;
-    private readonly KnownTexts _texts = new();
+    private readonly HeaderStringCache _texts = new();
     private readonly FieldBlock _headers = new();
     private readonly FieldBlock _trailers = new();
     private readonly List<Http2Stream?> _streams = [];
@@ -129,7 +129,7 @@ internal sealed unsafe class Http2Session : IDisposable
             return;
         }
 
-        if (((signals & StreamSignals.HasRead) != 0 && stream.MayShowMore()) || ends)
+        if (((signals & StreamSignals.HasRead) != 0 && stream.ResumeRequest()) || ends)
             Credit(stream);
         if ((signals & (StreamSignals.HasWritten | StreamSignals.HasEnded)) == 0)
             return;
@@ -211,7 +211,7 @@ internal sealed unsafe class Http2Session : IDisposable
             return;
         if (isLast)
             stream.EndRequest();
-        else if (!isHeaders && stream.TryShow())
+        else if (!isHeaders && stream.TryFlushRequest())
             Credit(stream);
         if (isHeaders && _areHeadersRead)
             Begin(stream);

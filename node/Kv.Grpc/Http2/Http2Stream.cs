@@ -198,18 +198,18 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     }
 
     /// <summary>Makes the stream and the body received so far visible to the application.</summary>
-    public void BeSeen()
+    public void ExposeToApplication()
     {
         _isSeen = true;
         if (IsRequestWhole || _isGone)
             return;
         _request.UsePipe();
-        TryShow();
+        TryFlushRequest();
     }
 
     /// <summary>Flushes received bytes to the application. Returns true if it has read them, so that the client may
     /// send more.</summary>
-    public bool TryShow()
+    public bool TryFlushRequest()
     {
         if (HasEnded)
             return true;
@@ -225,12 +225,12 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
 
     /// <summary>Called when the application has read the flushed bytes. Returns true if the client may send more.
     /// </summary>
-    public bool MayShowMore()
+    public bool ResumeRequest()
     {
         if (!_isShowing)
             return true;
         _isShowing = false;
-        return IsRequestWhole || TryShow();
+        return IsRequestWhole || TryFlushRequest();
     }
 
     public void EndRequest()

@@ -42,7 +42,7 @@ internal static unsafe partial class Nghttp2
     }
 
     /// <exception cref="IOException">The library cannot be loaded.</exception>
-    public static void MustBeThere()
+    public static void EnsureLoaded()
     {
         try
         {

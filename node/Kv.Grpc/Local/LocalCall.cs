@@ -28,7 +28,7 @@ internal sealed class LocalCall<TRequest, TResponse>
         _method = method;
         _exchange = new LocalExchange(method.FullName, HeadersOf(options), certificate);
         _given = options.CancellationToken;
-        _giveUp = _given.UnsafeRegister(static exchange => ((LocalExchange)exchange!).GiveUp(), _exchange);
+        _giveUp = _given.UnsafeRegister(static exchange => ((LocalExchange)exchange!).CancelCall(), _exchange);
     }
 
     public TResponse Current => _current ?? throw new InvalidOperationException("No current element is available.");
@@ -68,7 +68,7 @@ internal sealed class LocalCall<TRequest, TResponse>
     public async Task<bool> MoveNext(CancellationToken cancellationToken)
     {
         using CancellationTokenRegistration giveUp = cancellationToken.UnsafeRegister(
-            static exchange => ((LocalExchange)exchange!).GiveUp(), _exchange);
+            static exchange => ((LocalExchange)exchange!).CancelCall(), _exchange);
         while (!_isOver)
         {
             ReadResult read = await ReadAsync(cancellationToken);
@@ -131,7 +131,7 @@ internal sealed class LocalCall<TRequest, TResponse>
     public async Task WriteAsync(TRequest message, CancellationToken cancellationToken)
     {
         using CancellationTokenRegistration giveUp = cancellationToken.UnsafeRegister(
-            static exchange => ((LocalExchange)exchange!).GiveUp(), _exchange);
+            static exchange => ((LocalExchange)exchange!).CancelCall(), _exchange);
         await _exchange.Requests.WriteAsync(Frame(message), _exchange.RequestAborted);
     }
 
@@ -143,7 +143,7 @@ internal sealed class LocalCall<TRequest, TResponse>
         _giveUp.Dispose();
         if (_isOver)
             return;
-        _exchange.GiveUp();
+        _exchange.CancelCall();
         End();
     }
 

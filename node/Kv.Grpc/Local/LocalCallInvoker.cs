@@ -37,11 +37,11 @@ public sealed class LocalCallInvoker : CallInvoker
 
     /// <summary>Makes a unary call with raw bytes and returns the response in chunks. Use it for responses that may be
     /// too large to buffer.</summary>
-    public Task<LocalAnswer> AnswerAsync(Method<byte[], byte[]> method, CallOptions options, byte[] request)
+    public Task<LocalResponseReader> AnswerAsync(Method<byte[], byte[]> method, CallOptions options, byte[] request)
     {
         var call = new LocalCall<byte[], byte[]>(method, options, _certificate);
         call.StartSingle(_server.Application, request);
-        return LocalAnswer.BeginAsync(call);
+        return LocalResponseReader.BeginAsync(call);
     }
 
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(

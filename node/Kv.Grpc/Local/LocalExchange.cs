@@ -88,7 +88,7 @@ internal sealed class LocalExchange
     }
 
     /// <summary>Cancels the call, and wakes the handler if it is waiting for a request message.</summary>
-    public void GiveUp()
+    public void CancelCall()
     {
         _aborted.Cancel();
         _requests.Reader.CancelPendingRead();
@@ -98,7 +98,7 @@ internal sealed class LocalExchange
     public void Abort()
     {
         _isBroken = true;
-        GiveUp();
+        CancelCall();
     }
 
     public void DisableBuffering()

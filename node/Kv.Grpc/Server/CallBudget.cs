@@ -51,7 +51,7 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
         bool fitsConnection = own <= limits.ConnectionBytesMax || own == bytes;
         if (fits && fitsConnection)
             return true;
-        LetGo(bytes, connection);
+        ReleaseBytes(bytes, connection);
         Interlocked.Increment(ref _refused[(int)(fits ? CallLimit.ConnectionBytes : CallLimit.Bytes)]);
         return false;
     }
@@ -63,7 +63,7 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
         connection?.Add(bytes);
     }
 
-    internal void LetGo(long bytes, ConnectionLoad? connection)
+    internal void ReleaseBytes(long bytes, ConnectionLoad? connection)
     {
         Interlocked.Add(ref _cells.Bytes, -bytes);
         connection?.Add(-bytes);

@@ -69,7 +69,7 @@ public sealed class GrpcCall : ServerCallContext
 
     internal MessageWriter Reply { get; } = new();
 
-    internal CallShare Share { get; } = new();
+    internal CallReservation Share { get; } = new();
 
     /// <summary>Whether the call's completion is being awaited. Such a call cannot be parked in
     /// <see cref="WaitingCalls"/>.</summary>
@@ -132,7 +132,7 @@ public sealed class GrpcCall : ServerCallContext
 
         IHeaderDictionary headers = Transport.Request.Headers;
         Transport.Response.Headers.ContentType = ContentType;
-        Reply.Start(Transport.ResponseBody.Writer, compresses: false, options.AnswerPatience);
+        Reply.Start(Transport.ResponseBody.Writer, compresses: false, options.ResponseStallTimeout);
         _cancellation.Begin(timeout: null);
 
         StringValues timeout = headers.GrpcTimeout;
@@ -150,7 +150,7 @@ public sealed class GrpcCall : ServerCallContext
 
         bool isGzip = false;
         StringValues encoding = headers.GrpcEncoding;
-        if (encoding.Count != 0 && !TryUseEncoding(encoding.ToString(), options.AnswerPatience, out isGzip))
+        if (encoding.Count != 0 && !TryUseEncoding(encoding.ToString(), options.ResponseStallTimeout, out isGzip))
             return false;
 
         Requests.Start(
@@ -224,7 +224,7 @@ public sealed class GrpcCall : ServerCallContext
     /// <returns>The exception if it is an unexpected failure of the handler; otherwise null.</returns>
     internal Exception? Fail(Exception fault)
     {
-        bool isAnswer = TryTell(fault, out Status status);
+        bool isAnswer = TryMapToStatus(fault, out Status status);
         if (fault is RpcException { Trailers.Count: > 0 } thrown)
         {
             foreach (Metadata.Entry entry in thrown.Trailers)
@@ -268,7 +268,7 @@ public sealed class GrpcCall : ServerCallContext
         _cancellation.End();
     }
 
-    private bool TryTell(Exception fault, out Status status)
+    private bool TryMapToStatus(Exception fault, out Status status)
     {
         status = fault switch
         {

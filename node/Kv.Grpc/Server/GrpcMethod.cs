@@ -26,10 +26,10 @@ public sealed class GrpcMethod
     public string Path { get; }
 
     /// <summary>Whether this is a priority method, whose calls are never rejected because of load.</summary>
-    public bool IsFirstInLine { get; internal set; }
+    public bool HasPriority { get; internal set; }
 
     /// <summary>Whether its calls count for <see cref="Backpressure"/>.</summary>
-    public bool IsHeldBack { get; internal set; }
+    public bool HasBackpressure { get; internal set; }
 
     public CallCounts Counts { get; } = new();
 }

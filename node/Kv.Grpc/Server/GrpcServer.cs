@@ -18,7 +18,7 @@ namespace Kv.Grpc;
 public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
 {
     private readonly MethodBinder _methods = new(options.Faulted);
-    private readonly List<SortingPort> _ports = [];
+    private readonly List<MultiplexedPort> _ports = [];
     private KestrelHost? _kestrel;
     private PlainHttpMethod? _plain = options.PlainHttp;
     private CallApplication? _application;
@@ -57,7 +57,7 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
 
     /// <summary>Sets the handler for non-gRPC requests. Use this if the handler can only be created after the server.
     /// </summary>
-    public void AnswerPlainBy(PlainHttpMethod answer)
+    public void SetPlainHttpHandler(PlainHttpMethod answer)
     {
         Invariant.Require(_kestrel is null);
         _plain = answer;
@@ -72,27 +72,27 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
     public async Task StartAsync(IEnumerable<GrpcEndPoint> endPoints, CancellationToken cancelled = default)
     {
         Invariant.Require(_kestrel is null);
-        Nghttp2.MustBeThere();
+        Nghttp2.EnsureLoaded();
         _kestrel = new KestrelHost(options);
         KestrelServerOptions settings = _kestrel.Settings;
         foreach (GrpcEndPoint endPoint in endPoints)
         {
-            var port = new SortingPort(_kestrel.Sockets, endPoint, options.FirstBytesTimeout);
+            var port = new MultiplexedPort(_kestrel.Sockets, endPoint, options.FirstBytesTimeout);
             _ports.Add(port);
-            settings.Listen(new SortedEndPoint(port), listen => listen.Protocols = HttpProtocols.Http1);
+            settings.Listen(new Http1EndPoint(port), listen => listen.Protocols = HttpProtocols.Http1);
         }
 
         foreach (GrpcMethod method in Methods)
         {
-            method.IsFirstInLine = options.IsFirstInLine?.Invoke(method) ?? false;
-            method.IsHeldBack = options.Backpressure?.Applies(method) ?? false;
+            method.HasPriority = options.HasPriority?.Invoke(method) ?? false;
+            method.HasBackpressure = options.Backpressure?.Applies(method) ?? false;
         }
 
         _application = new CallApplication(
             options with { PlainHttp = _plain }, new MethodTable(_methods.Entries));
         await _kestrel.Server.StartAsync(_application, cancelled);
         _http2 = new Http2Server(_application, options);
-        foreach (SortingPort port in _ports)
+        foreach (MultiplexedPort port in _ports)
         {
             await port.BindAsync(cancelled);
             _http2.Serve(port);
@@ -103,7 +103,7 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
     /// grace period; the rest are aborted.</summary>
     public async Task StopAsync(TimeSpan grace)
     {
-        foreach (SortingPort port in _ports)
+        foreach (MultiplexedPort port in _ports)
             await port.UnbindAsync();
         if (_kestrel is null)
             return;
@@ -117,7 +117,7 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await StopAsync(TimeSpan.Zero);
-        foreach (SortingPort port in _ports)
+        foreach (MultiplexedPort port in _ports)
             await port.DisposeAsync();
         _ports.Clear();
         _http2?.Dispose();

@@ -28,7 +28,7 @@ public sealed record GrpcServerOptions
 
     /// <summary>How long a client may stop reading a response that is sent in chunks before the server ends the call.
     /// </summary>
-    public TimeSpan AnswerPatience { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan ResponseStallTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The flow-control window of a connection: how many bytes the client may send before the server reads
     /// any.</summary>
@@ -53,7 +53,7 @@ public sealed record GrpcServerOptions
 
     /// <summary>Selects the priority methods, which the budget never rejects: those that keep the cluster alive or
     /// reduce its load. Called once per method.</summary>
-    public Func<GrpcMethod, bool>? IsFirstInLine { get; init; }
+    public Func<GrpcMethod, bool>? HasPriority { get; init; }
 
     /// <summary>Decides when to pause reading requests. By default reading is never paused.</summary>
     public Backpressure? Backpressure { get; init; }

@@ -30,7 +30,7 @@ internal sealed class KestrelHost : IAsyncDisposable
         WebApplicationBuilder builder =
             WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = "/" });
         builder.WebHost.UseKestrelCore();
-        builder.Services.AddSingleton<IConnectionListenerFactory, SortedListenerFactory>();
+        builder.Services.AddSingleton<IConnectionListenerFactory, Http1ListenerFactory>();
         builder.Services.Configure<SocketTransportOptions>(transport => Configure(transport, options));
         builder.Services.Configure<KestrelServerOptions>(settings => Configure(settings));
         if (options.Logs is not null)

@@ -102,10 +102,10 @@ public sealed class PlainHttpCall
         return true;
     }
 
-    public void LetGo(long bytes)
+    public void ReleaseBytes(long bytes)
     {
         Interlocked.Add(ref _held, -bytes);
-        _budget?.LetGo(bytes, _transport.Load);
+        _budget?.ReleaseBytes(bytes, _transport.Load);
     }
 
     public ValueTask WriteAsync(int statusCode, string contentType, string text) =>
@@ -124,5 +124,5 @@ public sealed class PlainHttpCall
     public void Abort() => _transport.Reset();
 
     /// <summary>Releases the request's remaining reservations.</summary>
-    internal void End() => LetGo(Volatile.Read(ref _held));
+    internal void End() => ReleaseBytes(Volatile.Read(ref _held));
 }

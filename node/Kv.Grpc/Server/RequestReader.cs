@@ -12,7 +12,7 @@ internal sealed class RequestReader
     private PipeReader? _body;
     private MessageLimits _limits;
     private CallBudget? _budget;
-    private CallShare? _share;
+    private CallReservation? _share;
     private SequencePosition _end;
     private bool _isHeld;
     private long _counted;
@@ -20,7 +20,7 @@ internal sealed class RequestReader
     /// <summary>The last message read. Valid until <see cref="Release"/>.</summary>
     public ReadOnlySequence<byte> Message { get; private set; }
 
-    public void Start(PipeReader body, MessageLimits limits, CallBudget? budget, CallShare share)
+    public void Start(PipeReader body, MessageLimits limits, CallBudget? budget, CallReservation share)
     {
         _body = body;
         _limits = limits;
@@ -74,7 +74,7 @@ internal sealed class RequestReader
         Message = default;
         if (_counted != 0)
         {
-            _share!.LetGo(_counted);
+            _share!.ReleaseBytes(_counted);
             _counted = 0;
         }
 
@@ -93,7 +93,7 @@ internal sealed class RequestReader
 
     // An in-process caller cancels a call by cancelling the pending read. Cancel again so that all later reads fail
     // too.
-    private OperationCanceledException GivenUp(in ReadResult read)
+    private OperationCanceledException CallCancelled(in ReadResult read)
     {
         _body!.AdvanceTo(read.Buffer.Start);
         _body.CancelPendingRead();
@@ -108,7 +108,7 @@ internal sealed class RequestReader
         {
             if (!_body!.TryRead(out read))
                 return false;
-            return read.IsCanceled ? throw GivenUp(read) : true;
+            return read.IsCanceled ? throw CallCancelled(read) : true;
         }
         catch (IOException fault)
         {
@@ -121,7 +121,7 @@ internal sealed class RequestReader
         try
         {
             ReadResult read = await _body!.ReadAsync(cancelled);
-            return read.IsCanceled ? throw GivenUp(read) : read;
+            return read.IsCanceled ? throw CallCancelled(read) : read;
         }
         catch (IOException fault)
         {

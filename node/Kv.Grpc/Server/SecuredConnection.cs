@@ -16,7 +16,7 @@ internal sealed class SecuredConnection : ConnectionContext, ITlsConnectionFeatu
     // The maximum payload of a TLS record. A smaller buffer would produce more records and more sends.
     private const int BufferBytes = 16 * 1024;
 
-    private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CloseNotifyTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ConnectionContext _plain;
     private readonly SslStream _tls;
@@ -90,10 +90,10 @@ internal sealed class SecuredConnection : ConnectionContext, ITlsConnectionFeatu
 
     public override async ValueTask DisposeAsync()
     {
-        Task farewell = SayFarewellAsync();
+        Task farewell = SendCloseNotifyAsync();
         try
         {
-            await farewell.WaitAsync(FarewellMax);
+            await farewell.WaitAsync(CloseNotifyTimeout);
         }
         catch (TimeoutException)
         {
@@ -106,7 +106,7 @@ internal sealed class SecuredConnection : ConnectionContext, ITlsConnectionFeatu
         await base.DisposeAsync();
     }
 
-    private async Task SayFarewellAsync()
+    private async Task SendCloseNotifyAsync()
     {
         try
         {

@@ -51,7 +51,7 @@ public static class CertificateNames
 
     /// <summary>Whether the certificate is valid for a DNS name or IP address. The first label may be a wildcard:
     /// <c>*.example.com</c>.</summary>
-    public static bool AreFor(X509Certificate2 certificate, string host)
+    public static bool MatchesHost(X509Certificate2 certificate, string host)
     {
         ArgumentNullException.ThrowIfNull(host);
         if (IPAddress.TryParse(host.Trim('[', ']'), out IPAddress? address))

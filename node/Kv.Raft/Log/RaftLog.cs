@@ -135,14 +135,14 @@ internal sealed class RaftLog
     }
 
     /// <summary>Finds an entry from the leader that conflicts with a locally committed entry.</summary>
-    public bool TryFindForeign(EntryId previous, ReadOnlySpan<Entry> entries, out ulong index)
+    public bool TryFindCommittedConflict(EntryId previous, ReadOnlySpan<Entry> entries, out ulong index)
     {
         index = previous.Index;
-        bool isForeign = IsForeign(previous);
+        bool isForeign = ConflictsWithCommitted(previous);
         for (int i = 0; i < entries.Length && !isForeign; i++)
         {
             index = entries[i].Index;
-            isForeign = IsForeign(entries[i].Id);
+            isForeign = ConflictsWithCommitted(entries[i].Id);
         }
 
         return isForeign;
@@ -175,7 +175,7 @@ internal sealed class RaftLog
 
     /// <summary>Returns the index just before the newest <c>bytes</c> bytes of the log, or the compacted index if the
     /// whole log fits.</summary>
-    public ulong FindBehind(long bytes)
+    public ulong IndexBeforeLastBytes(long bytes)
     {
         if (Bytes <= bytes)
             return _compacted.Index;
@@ -310,7 +310,7 @@ internal sealed class RaftLog
         return committed;
     }
 
-    private bool IsForeign(EntryId id) =>
+    private bool ConflictsWithCommitted(EntryId id) =>
         id.Index > _compacted.Index && id.Index <= Committed && _ring[Slot(id.Index)].Term != id.Term;
 
     private ulong Term(ulong index)

@@ -17,7 +17,7 @@ internal sealed class Follower(RaftState state)
         {
             // This is usually a stale message, so respond with the commit index. But if the leader's entries conflict
             // with committed ones, do not respond: the leader would wrongly count this node as a replica of them.
-            if (Log.TryFindForeign(previous, entries, out ulong foreign))
+            if (Log.TryFindCommittedConflict(previous, entries, out ulong foreign))
                 state.Contradict(ContradictionKind.CommittedDiffers, message.From, foreign);
             else
                 Accept(message.From, Log.Committed);

@@ -42,7 +42,7 @@ internal sealed class Leader
         _reads.Clear();
     }
 
-    public void TakeOffice()
+    public void BeginLeading()
     {
         if (_state.Tracker.Self is { } self)
         {

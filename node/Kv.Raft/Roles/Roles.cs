@@ -347,7 +347,7 @@ internal sealed class Roles
         Reset(Term);
         _state.Leader = Id;
         _state.Role = RaftRole.Leader;
-        _leader.TakeOffice();
+        _leader.BeginLeading();
     }
 
     private void Reset(ulong term)

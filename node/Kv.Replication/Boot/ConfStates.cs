@@ -55,7 +55,7 @@ public static class ConfStates
     public static ConfState Listed(StoreSnapshot store) => OfMembers(store.Members.Members);
 
     /// <summary>Whether both have the same voters and the same learners.</summary>
-    public static bool AreAlike(ConfState one, ConfState other) =>
+    public static bool HaveSameMembers(ConfState one, ConfState other) =>
         one.Voters.SequenceEqual(other.Voters) && one.Learners.SequenceEqual(other.Learners);
 
     public static ConfState FromLog(LogConfState logged) => new(
@@ -95,7 +95,8 @@ public static class ConfStates
     // ConfState, which etcd reads only for migration.
     private static ConfState? FindStored(StoreSnapshot store)
     {
-        return Stored(store) is { } stored && (stored.IsJoint || AreAlike(stored, Listed(store))) ? stored : null;
+        return Stored(store) is { } stored &&
+            (stored.IsJoint || HaveSameMembers(stored, Listed(store))) ? stored : null;
     }
 
     private static ConfState OfMembers(IEnumerable<ClusterMember> members) => ConfState.Empty with

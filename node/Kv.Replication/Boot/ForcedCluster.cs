@@ -17,7 +17,7 @@ public static class ForcedCluster
     /// member has to be added.</summary>
     /// <exception cref="CorruptDataException">This member was removed from the cluster, or a membership change in
     /// progress cannot be undone.</exception>
-    public static OpenedLog Make(OpenedLog opened, MemberBook members, IReadOnlyList<string> peerUrls)
+    public static OpenedLog Make(OpenedLog opened, MembershipStore members, IReadOnlyList<string> peerUrls)
     {
         RestoredState state = opened.State;
         HardState hard = state.HardState;
@@ -80,7 +80,7 @@ public static class ForcedCluster
         new(self.Value, peerUrls, IsLearner: false, Name: "", ClientUrls: []);
 
     // A removed ID can never be added again: every member, including this one, would reject the change.
-    private static void Refuse(ConfState conf, NodeId self, MemberBook members)
+    private static void Refuse(ConfState conf, NodeId self, MembershipStore members)
     {
         bool isMember = conf.Voters.Contains(self) || conf.Learners.Contains(self);
         bool wasRemoved = members.IsRemoved(self.Value) || members.Find(self.Value) is not null;

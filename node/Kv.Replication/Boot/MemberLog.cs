@@ -27,8 +27,8 @@ public static class MemberLog
             writer.AppendState(new LogState(FirstTerm, Vote: 0, Commit: index));
         writer.Sync();
         writer.Close();
-        SyncNames(disk, files.Log);
-        SyncNames(disk, files.Snapshots);
+        SyncParentDirectories(disk, files.Log);
+        SyncParentDirectories(disk, files.Snapshots);
         return LogReader.Summarize(disk, files.Log);
     }
 
@@ -110,7 +110,7 @@ public static class MemberLog
     }
 
     // A file is durable only if the entries of all its parent directories are.
-    private static void SyncNames(IDisk disk, string path)
+    private static void SyncParentDirectories(IDisk disk, string path)
     {
         string full = Path.TrimEndingDirectorySeparator(path);
         while (Path.GetDirectoryName(full) is { } parent)
@@ -149,7 +149,7 @@ public static class MemberLog
     // The repairs are atomic, because the backend does not commit before the member applies its first entry.
     private static IReadOnlyList<string> Repair(Backend backend, RecoveredMembership membership)
     {
-        IReadOnlyList<string> repairs = new MemberBook(backend).Repair(membership.Members);
+        IReadOnlyList<string> repairs = new MembershipStore(backend).Repair(membership.Members);
         using StoreSnapshot store = backend.BeginSnapshot();
         ConfState? stored = ConfStates.Stored(store);
         if ((stored ?? ConfState.Empty).Equals(membership.Conf))

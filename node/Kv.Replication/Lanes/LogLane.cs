@@ -10,18 +10,18 @@ public sealed class LogLane : ILog, IDisposable
 {
     private readonly Lock _gate = new();
     private readonly AutoResetEvent _wake = new(false);
-    private readonly TurnWriter _writer;
+    private readonly RaftBatchWriter _writer;
     private readonly Inbox _inbox;
     private readonly Action<string, Exception> _onFault;
-    private readonly ITurnObserver? _observer;
+    private readonly IRaftBatchObserver? _observer;
     private readonly Thread _thread;
-    private List<Turn> _waiting = [];
+    private List<RaftBatch> _waiting = [];
     private List<Action<LogWriter>> _tasks = [];
     private bool _isSleeping;
     private bool _isStopping;
 
     public LogLane(
-        TurnWriter writer, Inbox inbox, Action<string, Exception> onFault, ITurnObserver? observer = null)
+        RaftBatchWriter writer, Inbox inbox, Action<string, Exception> onFault, IRaftBatchObserver? observer = null)
     {
         _writer = writer;
         _inbox = inbox;
@@ -31,7 +31,7 @@ public sealed class LogLane : ILog, IDisposable
         _thread.Start();
     }
 
-    public void Persist(Turn turn)
+    public void Persist(RaftBatch turn)
     {
         lock (_gate)
         {
@@ -76,7 +76,7 @@ public sealed class LogLane : ILog, IDisposable
     {
         try
         {
-            List<Turn> batch = [];
+            List<RaftBatch> batch = [];
             List<Action<LogWriter>> tasks = [];
             while (TakeAll(ref batch, ref tasks))
             {
@@ -96,7 +96,7 @@ public sealed class LogLane : ILog, IDisposable
         }
     }
 
-    private bool TakeAll(ref List<Turn> batch, ref List<Action<LogWriter>> tasks)
+    private bool TakeAll(ref List<RaftBatch> batch, ref List<Action<LogWriter>> tasks)
     {
         while (true)
         {
@@ -118,14 +118,14 @@ public sealed class LogLane : ILog, IDisposable
         }
     }
 
-    private void Write(List<Turn> batch)
+    private void Write(List<RaftBatch> batch)
     {
         if (batch.Count == 0)
             return;
 
         _observer?.OnWriting(batch);
         bool mustSync = false;
-        foreach (Turn turn in batch)
+        foreach (RaftBatch turn in batch)
         {
             _writer.Append(turn);
             mustSync |= turn.Output.MustSync;
@@ -135,7 +135,7 @@ public sealed class LogLane : ILog, IDisposable
         if (mustSync)
             _writer.Log.Sync();
         _observer?.OnWritten(batch);
-        foreach (Turn turn in batch)
+        foreach (RaftBatch turn in batch)
             _inbox.Post(ReplicaEvent.Persisted(turn));
     }
 }

@@ -75,7 +75,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
     /// load or keep the cluster healthy.</summary>
     /// <param name="onlyInTerm">If nonzero, the proposal is rejected unless this member is the leader of that term. It
     /// is never forwarded or queued.</param>
-    public ValueTask<KvError> ProposeFirst(
+    public ValueTask<KvError> ProposePriority(
         Proposal proposal, ReadOnlyMemory<byte> entry, IProposalTrace? trace = null, ulong onlyInTerm = 0)
     {
         if (entry.Length > requestBytesMax)

@@ -18,11 +18,11 @@ public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
     // A larger backlog does not raise throughput and makes each request more expensive; see "Four times the load" in
     // docs/performance.md.
     private const long BusyFrom = 2000;
-    private static readonly TimeSpan StandsStillAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(1);
 
     // The clock is read once per this many completions. Each sample covers at least SpanMin, because completions come
     // in batches.
-    private const long EndsPerLook = 256;
+    private const long CompletionsPerSample = 256;
     private static readonly TimeSpan SpanMin = TimeSpan.FromMilliseconds(100);
 
     // The weight of the old estimate in the moving average, which keeps a brief disk stall from cutting the limit
@@ -47,7 +47,7 @@ public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
 
     /// <summary>Whether the backlog is large and is making progress. A stalled backlog does not count, because
     /// backpressure would then block other requests indefinitely.</summary>
-    public bool IsBusy => Waiting >= BusyFrom && time.GetElapsedTime(Volatile.Read(ref _lastLook)) < StandsStillAfter;
+    public bool IsBusy => Waiting >= BusyFrom && time.GetElapsedTime(Volatile.Read(ref _lastLook)) < StalledAfter;
 
     /// <summary>Admits a request, or returns false if it would wait too long. Call <see cref="End"/> once for each
     /// admitted request.</summary>
@@ -70,11 +70,11 @@ public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
     public void End()
     {
         long ended = Interlocked.Increment(ref _cells.Ended);
-        if (ended % EndsPerLook == 0)
-            Look(ended);
+        if (ended % CompletionsPerSample == 0)
+            SampleThroughput(ended);
     }
 
-    private void Look(long ended)
+    private void SampleThroughput(long ended)
     {
         lock (_gate)
         {

@@ -132,9 +132,9 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
     {
         ConfState stored = ConfStates.Stored(store) ?? told;
         ConfState listed = ConfStates.Listed(store);
-        if (stored.Equals(told) || stored.IsJoint || ConfStates.AreAlike(stored, listed))
+        if (stored.Equals(told) || stored.IsJoint || ConfStates.HaveSameMembers(stored, listed))
             return stored;
-        return ConfStates.AreAlike(told, listed) ? told : null;
+        return ConfStates.HaveSameMembers(told, listed) ? told : null;
     }
 
     /// <summary>Durably renames the received database file over the current one. Open handles to the old file stay

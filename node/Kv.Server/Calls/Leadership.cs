@@ -7,7 +7,7 @@ namespace Kv.Server.Calls;
 /// <summary>Reports the current leader and transfers leadership.</summary>
 internal sealed class Leadership(Inbox inbox, ReplicaView view, TimeProvider time, TimeSpan patience)
 {
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     public ReplicaView View => view;
 
@@ -17,11 +17,11 @@ internal sealed class Leadership(Inbox inbox, ReplicaView view, TimeProvider tim
     {
         inbox.Post(ReplicaEvent.Transfer(to));
         long start = time.GetTimestamp();
-        using var timer = new PeriodicTimer(Look, time);
+        using var timer = new PeriodicTimer(PollInterval, time);
         while (view.Leader != to)
         {
             if (time.GetElapsedTime(start) > patience)
-                throw Refusal.ToException(KvError.TimeoutLeaderTransfer);
+                throw GrpcErrors.ToException(KvError.TimeoutLeaderTransfer);
             await timer.WaitForNextTickAsync(cancelled);
         }
     }

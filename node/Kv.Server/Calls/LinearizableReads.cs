@@ -11,7 +11,7 @@ namespace Kv.Server.Calls;
 /// trip. Otherwise concurrent readers share one ReadIndex round. The next round starts once the previous round's
 /// readers are being served, so a busier node starts it later and batches more readers.</summary>
 internal sealed class LinearizableReads(
-    Inbox inbox, ReplicaView view, TimeSpan patience, Observation observation)
+    Inbox inbox, ReplicaView view, TimeSpan patience, NodeDiagnostics observation)
 {
     private readonly Lock _gate = new();
     private ReadRound? _gathering;
@@ -40,7 +40,7 @@ internal sealed class LinearizableReads(
         using Activity? waiting = Spans.BeginChild("read_index");
         KvError error = ErrorOf(await round.Batch.Done);
         if (error != KvError.None)
-            throw Refusal.ToException(error);
+            throw GrpcErrors.ToException(error);
     }
 
     /// <summary>Joins the next round, which gives the same guarantee as <see cref="ConfirmAsync"/>. If there is no

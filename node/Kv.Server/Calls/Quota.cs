@@ -7,7 +7,7 @@ namespace Kv.Server.Calls;
 /// rejection raises the NOSPACE alarm through the Raft log, and all members then reject such requests until an
 /// administrator frees space and disarms the alarm. Each full member raises its own alarm, so the alarm list shows
 /// which members need space.</summary>
-internal sealed class Quota(Backend backend, AlarmBook alarms, LoggedRequests log, ulong memberId, long quotaBytes)
+internal sealed class Quota(Backend backend, AlarmStore alarms, RequestProposer log, ulong memberId, long quotaBytes)
 {
     private int _isRaising;
 

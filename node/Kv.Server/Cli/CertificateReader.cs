@@ -8,7 +8,7 @@ namespace Kv.Server.Cli;
 /// <summary>Gives etcdctl the server's parsers, so that both accept the same certificates and keys.</summary>
 public sealed class CertificateReader : ICertificateReader
 {
-    public TrustAnchors ReadAuthorities(string path) => AuthorityFile.Read(path, File.ReadAllBytes);
+    public TrustAnchors ReadAuthorities(string path) => CaFile.Read(path, File.ReadAllBytes);
 
     public SslStreamCertificateContext ReadIdentity(string certificatePath, string keyPath) =>
         TlsIdentity.Read(certificatePath, keyPath, File.ReadAllBytes).Context;

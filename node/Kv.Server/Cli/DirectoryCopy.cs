@@ -30,7 +30,7 @@ internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
         disk.CreateDirectory(parent);
         if (disk.DirectoryExists(partial))
             disk.DeleteDirectory(partial);
-        RoomCheck.Require(freeBytesAt(parent), BytesOf(source), parent);
+        DiskSpaceCheck.Require(freeBytesAt(parent), BytesOf(source), parent);
 
         CopyDirectory(source, partial);
         disk.Rename(partial, target);

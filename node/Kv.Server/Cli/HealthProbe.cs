@@ -7,7 +7,7 @@ internal static class HealthProbe
     private const int ExitFailed = 1;
     private const int ExitRefused = 2;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Sends one request.</summary>
     /// <param name="url">An http or https URL. Certificates are validated with the system defaults.</param>
@@ -23,7 +23,7 @@ internal static class HealthProbe
         }
 
         // Ignore proxy settings: a health check must reach the process directly.
-        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patience };
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = RequestTimeout };
         try
         {
             using HttpResponseMessage answer = await client.GetAsync(address);

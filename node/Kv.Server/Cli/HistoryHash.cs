@@ -25,7 +25,7 @@ internal static class HistoryHash
         if (!disk.FileExists(path))
             throw new CommandFailedException($"stat {path}: no such file or directory");
 
-        var lane = new ClosedLane();
+        var lane = new NullLane();
         var options = new BackendOptions { CommitLane = lane, Pages = new PageFileOptions { ReadOnly = true } };
         using var backend = Backend.Open(disk, path, options);
         var store = MvccStore.Open(backend, new NoLeases(), lane);
@@ -37,7 +37,7 @@ internal static class HistoryHash
     }
 
     /// <summary>A lane that discards all work, so an unfinished compaction is not resumed.</summary>
-    private sealed class ClosedLane : ILane
+    private sealed class NullLane : ILane
     {
         public void Post(Action work)
         {

@@ -56,7 +56,7 @@ public sealed class NodeCommands
     }
 
     /// <summary>Whether the arguments start with a command name. Otherwise they are server flags.</summary>
-    public static bool AreMeant(IReadOnlyList<string> arguments) =>
+    public static bool IsCommand(IReadOnlyList<string> arguments) =>
         arguments.Count > 0 && Names.Contains(arguments[0]);
 
     /// <summary>Runs the command and returns its exit code.</summary>
@@ -90,7 +90,7 @@ public sealed class NodeCommands
         var status = new Command("status", "Gets backend snapshot status of a given file") { file };
         status.SetAction(parsed =>
             Answer(parsed, () => SnapshotStatus.Read(_disk, parsed.GetRequiredValue(file)).ToTable()));
-        var restore = new RestoreCommand(_disk, RoomCheck.FreeBytesAt, _error);
+        var restore = new RestoreCommand(_disk, DiskSpaceCheck.FreeBytesAt, _error);
         var running = new SnapshotCommands(_output, _error);
         return new Command("snapshot", "Manages etcd node snapshots")
         {
@@ -110,7 +110,7 @@ public sealed class NodeCommands
         command.SetAction(parsed => Do(() =>
         {
             (string from, string to) = (parsed.GetRequiredValue(directory), parsed.GetRequiredValue(target));
-            bool isDone = new DirectoryCopy(_disk, RoomCheck.FreeBytesAt).Run(from, to);
+            bool isDone = new DirectoryCopy(_disk, DiskSpaceCheck.FreeBytesAt).Run(from, to);
             _error.WriteLine(isDone ? $"copied {from} to {to}" : $"{to} already exists: nothing to copy");
         }));
         return command;

@@ -118,7 +118,8 @@ internal sealed class RestoreCommand
 
         DataMarker.RequireNone(parsed.GetValue(_marker), options.DataDirectory);
         var settings = new S3Settings(parsed.GetValue(_endpoint), parsed.GetValue(_region));
-        using ISnapshotPlace place = SnapshotPlaces.Open(SnapshotPlaces.ParseLocation(from!), settings);
+        using ISnapshotStorage place =
+            SnapshotStorageFactory.Open(SnapshotStorageFactory.ParseLocation(from!), settings);
         var restore = new StagedRestore(_disk, options, _freeBytesAt);
         bool isDone = await restore.RunAsync(place.Location, () => OpenAsync(place, cancelled), cancelled);
         _error.WriteLine(isDone
@@ -158,9 +159,9 @@ internal sealed class RestoreCommand
 
     /// <summary>The snapshot, and its length in bytes if that is known beforehand.</summary>
     private static async Task<(Stream Content, long? Bytes)> OpenAsync(
-        ISnapshotPlace place, CancellationToken cancelled)
+        ISnapshotStorage place, CancellationToken cancelled)
     {
-        PlacedSnapshot? found = await place.FindAsync(cancelled);
+        StoredSnapshotInfo? found = await place.FindAsync(cancelled);
         return (await place.ReadAsync(cancelled), found?.Size);
     }
 

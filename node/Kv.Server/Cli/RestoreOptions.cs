@@ -31,7 +31,7 @@ internal sealed record RestoreOptions
         var faults = new List<string>();
         var read = BootstrapRules.ReadMembers(members, faults);
         var flag = FlagTable.Find("initial-advertise-peer-urls")!;
-        if (FlagText.FaultIn(flag, peerUrls) is { } fault)
+        if (FlagText.FindError(flag, peerUrls) is { } fault)
             faults.Add(fault);
         if (faults.Count == 0)
             BootstrapRules.CheckOwn(read, name, FlagText.ToUrls(peerUrls), faults);

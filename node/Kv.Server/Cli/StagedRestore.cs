@@ -43,12 +43,12 @@ internal sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<str
         (Stream content, long? bytes) = await open();
         await using (content)
         {
-            RoomCheck.Require(freeBytesAt(parent), (bytes ?? 0) + LogBytes, parent);
+            DiskSpaceCheck.Require(freeBytesAt(parent), (bytes ?? 0) + LogBytes, parent);
             disk.CreateDirectory(Partial);
             await using var hashed = new HashedStream(content);
             string hash = await new SnapshotRestore(disk, options with { DataDirectory = Partial })
                 .RunAsync(hashed, from, cancelled);
-            RequireAsked(from, hashed.TakeHash());
+            RequireExpectedHash(from, hashed.TakeHash());
             WriteMarker(from, hash);
         }
 
@@ -68,7 +68,7 @@ internal sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<str
 
     /// <summary>Checks that this is the requested snapshot. The embedded checksum cannot prove that, because the file
     /// may have been replaced by another valid snapshot.</summary>
-    private void RequireAsked(string from, string sha256)
+    private void RequireExpectedHash(string from, string sha256)
     {
         if (options.Sha256.Length > 0 && options.Sha256 != sha256)
         {

@@ -39,7 +39,7 @@ internal static class BootstrapRules
             $"--{name} is not supported for a member without data; list the members in --initial-cluster instead"));
         if (!settings.IsDefault("proxy"))
             settings.Faults.Add("--proxy is not supported; use the 'gateway start' command to forward connections");
-        bool areSound = settings.AreSound("name", "initial-cluster", "initial-advertise-peer-urls", "discovery-srv");
+        bool areSound = settings.AreValid("name", "initial-cluster", "initial-advertise-peer-urls", "discovery-srv");
         if (discoveries.Length > 0 || !areSound)
             return;
 

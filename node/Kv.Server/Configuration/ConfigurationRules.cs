@@ -23,7 +23,7 @@ internal static class ConfigurationRules
         CheckAdvertised(settings, "advertise-client-urls");
         CheckTiming(settings);
 
-        bool isAdvertised = settings.IsGiven("advertise-client-urls") || !settings.AreSound("advertise-client-urls");
+        bool isAdvertised = settings.IsGiven("advertise-client-urls") || !settings.AreValid("advertise-client-urls");
         if (settings.IsGiven("listen-client-urls") && !isAdvertised && !settings.IsFromFile)
             settings.Faults.Add("--advertise-client-urls is required when --listen-client-urls is set explicitly");
     }
@@ -66,7 +66,7 @@ internal static class ConfigurationRules
                 $"and should be set less than {ElectionMillisecondsMax}ms");
         }
 
-        bool areSound = settings.AreSound("heartbeat-interval", "election-timeout");
+        bool areSound = settings.AreValid("heartbeat-interval", "election-timeout");
         if (areSound && election > 0 && heartbeat > election / HeartbeatsPerElectionMin)
         {
             settings.AddFaults(

@@ -34,7 +34,7 @@ public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
     ];
 
     // In etcd 3.5, each of these gates was a separate flag.
-    private static readonly (string Flag, string Gate)[] Former =
+    private static readonly (string Flag, string Authorizer)[] Former =
     [
         ("experimental-compact-hash-check-enabled", CompactHashCheck),
         ("experimental-enable-lease-checkpoint", "LeaseCheckpoint"),
@@ -46,7 +46,7 @@ public sealed record FeatureGates(IReadOnlyList<FeatureGate> All)
     ];
 
     // Gates that have no effect in kv-node.
-    private static readonly (string Gate, string Reason)[] WithoutEffect =
+    private static readonly (string Authorizer, string Reason)[] WithoutEffect =
     [
         ("FastLeaseKeepAlive", "lease renewals always use the fast path"),
         ("LeaseCheckpoint", "the remaining TTL of long leases is always replicated"),

@@ -1,6 +1,6 @@
 namespace Kv.Server.Configuration;
 
-/// <summary>Parses flag values by the rules of Go's <c>flag</c> and <c>strconv</c>. <see cref="FaultIn"/> validates
+/// <summary>Parses flag values by the rules of Go's <c>flag</c> and <c>strconv</c>. <see cref="FindError"/> validates
 /// each value once, while its source is still known for the error message. Later conversions cannot fail.</summary>
 internal static class FlagText
 {
@@ -8,7 +8,7 @@ internal static class FlagText
     private const string OutOfRange = "value out of range";
 
     /// <summary>Returns the error in <paramref name="text"/>, or null if it is valid.</summary>
-    public static string? FaultIn(Flag flag, string text) => flag.Kind switch
+    public static string? FindError(Flag flag, string text) => flag.Kind switch
     {
         FlagKind.Switch => TryParseSwitch(text, out _) ? null : ParseError,
         FlagKind.Number => FaultInInteger(text, long.MinValue, long.MaxValue),

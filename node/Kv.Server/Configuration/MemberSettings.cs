@@ -46,7 +46,7 @@ public sealed record BootstrapSettings
 
     /// <summary>Whether a member with data forms a new one-member cluster, to recover from the loss of its peers.
     /// </summary>
-    public required bool IsForcedAlone { get; init; }
+    public required bool ForcesNewCluster { get; init; }
 }
 
 /// <summary>A member listed in <c>--initial-cluster</c>.</summary>

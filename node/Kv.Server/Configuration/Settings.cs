@@ -47,7 +47,7 @@ internal sealed class Settings
 
     /// <summary>Whether all of these flags parsed successfully. Rules that involve an unparsable flag are skipped.
     /// </summary>
-    public bool AreSound(params ReadOnlySpan<string> names)
+    public bool AreValid(params ReadOnlySpan<string> names)
     {
         foreach (string name in names)
         {
@@ -62,7 +62,7 @@ internal sealed class Settings
     /// wins.</summary>
     public void Give(Flag flag, string text, SettingOrigin origin, string? place = null)
     {
-        if (FlagText.FaultIn(flag, text) is not { } fault)
+        if (FlagText.FindError(flag, text) is not { } fault)
         {
             _given[flag.Name] = flag.Kind == FlagKind.Urls && text.Length == 0 ? flag.Default : text;
             if (place is not null)

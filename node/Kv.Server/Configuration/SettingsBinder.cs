@@ -70,7 +70,7 @@ internal static class SettingsBinder
             IsStrictAboutReconfiguration = settings.Switch("strict-reconfig-check"),
             LearnersMax = settings.Count("max-learners"),
             DropsV2Keys = settings.Text("v2-deprecation") is "write-only-drop-data" or "gone",
-            IsForcedAlone = settings.Switch("force-new-cluster"),
+            ForcesNewCluster = settings.Switch("force-new-cluster"),
         };
     }
 

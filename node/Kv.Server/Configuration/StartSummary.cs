@@ -28,7 +28,7 @@ internal sealed class StartSummary(Settings settings, NodeConfiguration configur
         new("wal-dir", ValueOf("wal-dir")),
         new("wal-dir-dedicated", ValueOf("wal-dir")),
         new("member-dir", Path.Combine(configuration.Storage.DataDirectory, "member")),
-        new("force-new-cluster", configuration.Bootstrap.IsForcedAlone),
+        new("force-new-cluster", configuration.Bootstrap.ForcesNewCluster),
         new("heartbeat-interval", configuration.Timing.Heartbeat),
         new("election-timeout", configuration.Timing.Election),
         .. Flags(

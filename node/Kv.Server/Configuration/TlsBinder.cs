@@ -35,10 +35,10 @@ internal static class TlsBinder
     {
         Certificate = settings.Text($"{side}cert-file"),
         Key = settings.Text($"{side}key-file"),
-        CallingCertificate = settings.Text($"{side}client-cert-file"),
-        CallingKey = settings.Text($"{side}client-key-file"),
+        OutgoingCertificate = settings.Text($"{side}client-cert-file"),
+        OutgoingKey = settings.Text($"{side}client-key-file"),
         TrustedAuthorities = settings.Text($"{side}trusted-ca-file"),
-        DemandsCertificates = settings.Switch($"{side}client-cert-auth"),
+        RequiresCertificates = settings.Switch($"{side}client-cert-auth"),
         IsAutomatic = settings.Switch($"{side}auto-tls"),
     };
 }

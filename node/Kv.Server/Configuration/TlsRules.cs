@@ -19,7 +19,7 @@ internal static class TlsRules
         {
             // Without a TLS listener there are no incoming certificates to verify.
             bool listens = member.ListenPeerUrls.Any(url => url.IsTls);
-            TlsFiles peer = tls.Peer with { DemandsCertificates = tls.Peer.DemandsCertificates && listens };
+            TlsFiles peer = tls.Peer with { RequiresCertificates = tls.Peer.RequiresCertificates && listens };
             CheckSide("peer-", peer, tls.SelfSignedYears, settings.Faults);
         }
     }
@@ -43,9 +43,15 @@ internal static class TlsRules
             notices.Add(new(LogLevel.Warning, "ignoring peer auto TLS since certs given"));
 
         foreach (NodeUrl url in ClientUrls(member).Where(url => !url.IsTls))
-            AddInClear(tls.Client, "scheme is http or unix while", "--client-cert-auth", ("client-url", url), notices);
+        {
+            AddPlaintextWarning(
+                tls.Client, "scheme is http or unix while", "--client-cert-auth", ("client-url", url), notices);
+        }
         foreach (NodeUrl url in member.ListenPeerUrls.Where(url => !url.IsTls))
-            AddInClear(tls.Peer, "scheme is HTTP while", "--peer-client-cert-auth", ("peer-url", url), notices);
+        {
+            AddPlaintextWarning(
+                tls.Peer, "scheme is HTTP while", "--peer-client-cert-auth", ("peer-url", url), notices);
+        }
     }
 
     private static IEnumerable<NodeUrl> ClientUrls(MemberSettings member) =>
@@ -85,7 +91,7 @@ internal static class TlsRules
             return;
         if (min == "TLS1.3")
             settings.AddFaults("cipher-suites", "cipher suites cannot be configured when only TLS1.3 is enabled");
-        else if (UsesClientSide(tls, member) && !tls.CipherSuites.Any(IsOfHttp2))
+        else if (UsesClientSide(tls, member) && !tls.CipherSuites.Any(IsHttp2Suite))
             settings.AddFaults("cipher-suites", MissingOfHttp2);
     }
 
@@ -93,7 +99,7 @@ internal static class TlsRules
         "http2: TLSConfig.CipherSuites is missing an HTTP/2-required AES_128_GCM_SHA256 cipher (need at least one of "
         + "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 or TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256)";
 
-    private static bool IsOfHttp2(TlsCipherSuite suite) => suite
+    private static bool IsHttp2Suite(TlsCipherSuite suite) => suite
         is TlsCipherSuite.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256
         or TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256;
 
@@ -107,14 +113,14 @@ internal static class TlsRules
                 $"[key: {files.Key}, cert: {files.Certificate}]");
         }
 
-        if ((files.CallingCertificate.Length == 0) != (files.CallingKey.Length == 0))
+        if ((files.OutgoingCertificate.Length == 0) != (files.OutgoingKey.Length == 0))
         {
             faults.Add(
                 $"--{side}client-cert-file, --{side}client-key-file: ClientKeyFile and ClientCertFile must both be " +
-                $"present or both absent: key: {files.CallingKey}, cert: {files.CallingCertificate}]");
+                $"present or both absent: key: {files.OutgoingKey}, cert: {files.OutgoingCertificate}]");
         }
 
-        if (files.DemandsCertificates && files.TrustedAuthorities.Length == 0)
+        if (files.RequiresCertificates && files.TrustedAuthorities.Length == 0)
             faults.Add($"--{side}client-cert-auth requires --{side}trusted-ca-file to verify certificates");
         if (files.AllowedNames.Count > 0 && files.AllowedHosts.Count > 0)
         {
@@ -123,7 +129,7 @@ internal static class TlsRules
                 $"(cns=[{Quote(files.AllowedNames)}], hostnames=[{Quote(files.AllowedHosts)}])");
         }
 
-        if (!files.IsToBeMade)
+        if (!files.NeedsGenerating)
             return;
         if (files.ChecksClients)
         {
@@ -142,10 +148,13 @@ internal static class TlsRules
         bool isPair = files.Certificate.Length > 0 && files.Key.Length > 0;
         if (isPair)
             Check($"{side}cert-file", () => TlsIdentity.Read(files.Certificate, files.Key, read));
-        if (files.CallingCertificate.Length > 0 && files.CallingKey.Length > 0)
-            Check($"{side}client-cert-file", () => TlsIdentity.Read(files.CallingCertificate, files.CallingKey, read));
+        if (files.OutgoingCertificate.Length > 0 && files.OutgoingKey.Length > 0)
+        {
+            Check(
+                $"{side}client-cert-file", () => TlsIdentity.Read(files.OutgoingCertificate, files.OutgoingKey, read));
+        }
         if (files.TrustedAuthorities.Length > 0)
-            Check($"{side}trusted-ca-file", () => AuthorityFile.Read(files.TrustedAuthorities, read));
+            Check($"{side}trusted-ca-file", () => CaFile.Read(files.TrustedAuthorities, read));
         if (files.Revoked.Length > 0)
             Check(crl, () => RevokedCertificates.Read(files.Revoked, read));
 
@@ -162,7 +171,7 @@ internal static class TlsRules
         }
     }
 
-    private static void AddInClear(
+    private static void AddPlaintextWarning(
         TlsFiles files, string when, string flag, (string Key, NodeUrl Url) where, List<ConfigurationNotice> notices)
     {
         string url = where.Url.ToString();
@@ -172,7 +181,7 @@ internal static class TlsRules
             notices.Add(new(LogLevel.Warning, both, where.Key, url));
         }
 
-        if (files.DemandsCertificates)
+        if (files.RequiresCertificates)
         {
             notices.Add(new(
                 LogLevel.Warning, $"{when} {flag} is enabled; ignoring client cert auth for this URL", where.Key, url));

@@ -16,7 +16,7 @@ internal static class CorruptionRules
     /// <param name="before">The leader's hash at the revision requested from the peers.</param>
     /// <param name="after">The leader's hash after a later linearizable read. No healthy peer's reply can be ahead of
     /// it.</param>
-    public static IEnumerable<PeriodicFinding> OfCurrent(
+    public static IEnumerable<PeriodicFinding> CompareCurrent(
         ulong self, KeyValueHash before, KeyValueHash after, IEnumerable<HashReply> replies)
     {
         bool isSameAgain = before.Revision == after.Revision && before.CompactRevision == after.CompactRevision;
@@ -38,7 +38,7 @@ internal static class CorruptionRules
 
     /// <summary>Compares the hashes that the members computed during a compaction. A member that differs from the
     /// majority is corrupt. Without a majority, the corrupt member cannot be identified.</summary>
-    public static CompactionVerdict OfCompaction(ulong self, KeyValueHash own, IReadOnlyList<HashReply> replies)
+    public static CompactionVerdict CompareCompaction(ulong self, KeyValueHash own, IReadOnlyList<HashReply> replies)
     {
         HashReply[] comparable =
         [
@@ -87,12 +87,12 @@ internal sealed record CompactionVerdict(
     int PeersChecked, bool IsComplete, bool HasMajority, IReadOnlyList<HashGroup> Differing)
 {
     // etcd uses member ID 0 when the corrupt member cannot be identified.
-    private const ulong Nobody = 0;
+    private const ulong UnknownMember = 0;
 
     /// <summary>The members for which to raise the CORRUPT alarm.</summary>
     public IEnumerable<ulong> Alarmed => Differing.Count == 0 ? []
         : HasMajority ? Differing.SelectMany(group => group.Members)
-        : [Nobody];
+        : [UnknownMember];
 
     /// <summary>Whether the result is conclusive, so older compactions need not be checked.</summary>
     public bool IsFinal => IsComplete || Differing.Count > 0;

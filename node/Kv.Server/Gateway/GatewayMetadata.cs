@@ -22,7 +22,7 @@ internal static class GatewayMetadata
     public static Metadata Of(IHeaderDictionary headers)
     {
         // Mark the call as etcd's gateway does, so that it is not authenticated by a TLS certificate.
-        var metadata = new Metadata { { Gate.GatewayHeader, "1" } };
+        var metadata = new Metadata { { Authorizer.GatewayHeader, "1" } };
         foreach ((string name, StringValues values) in headers)
         {
             if (name.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase))

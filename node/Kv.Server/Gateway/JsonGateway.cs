@@ -24,14 +24,14 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
     private const string Json = "application/json";
 
     // In any reasonable request, one protobuf byte takes at most eight characters of JSON.
-    private const int LettersPerByte = 8;
+    private const int CharsPerByte = 8;
 
     // Smaller responses are sent in one piece, with a Content-Length.
     private const int WholeBytesMax = 64 * 1024;
 
     private static readonly byte[] LineEnd = [(byte)'\n'];
 
-    private int BodyBytesMax => (int)Math.Min(int.MaxValue / 2, (long)LettersPerByte * messageBytesMax);
+    private int BodyBytesMax => (int)Math.Min(int.MaxValue / 2, (long)CharsPerByte * messageBytesMax);
 
     public async ValueTask AnswerAsync(PlainHttpCall http)
     {
@@ -67,11 +67,11 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
                     await AnswerManyAsync(http, route, request);
                     break;
                 default:
-                    await ConverseAsync(http, route);
+                    await RunCallAsync(http, route);
                     break;
             }
         }
-        catch (JsonRefusedException refused)
+        catch (InvalidJsonRequestException refused)
         {
             await EndAsync(http, new Status(StatusCode.InvalidArgument, refused.Message), isOfMany);
         }
@@ -85,11 +85,11 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            await EndAsync(http, Refusal.ToStatus(KvError.Stopped), isOfMany);
+            await EndAsync(http, GrpcErrors.ToStatus(KvError.Stopped), isOfMany);
         }
     }
 
-    private JsonBody Body(PlainHttpCall http, GatewayRoute route) =>
+    private JsonBodyReader Body(PlainHttpCall http, GatewayRoute route) =>
         new(http, http.RequestBody, route.Request, BodyBytesMax, http.Cancelled);
 
     private static CallOptions Options(PlainHttpCall http) =>
@@ -98,7 +98,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
     private async Task AnswerOneAsync(PlainHttpCall http, GatewayRoute route)
     {
         byte[] request = await Body(http, route).ReadAsync() ?? [];
-        using LocalAnswer answer = await calls.AnswerAsync(route.Method, Options(http), request);
+        using LocalResponseReader answer = await calls.AnswerAsync(route.Method, Options(http), request);
         if (answer.Length > WholeBytesMax)
         {
             await PassOnAsync(http, route, answer);
@@ -106,7 +106,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         }
 
         var whole = new ArrayBufferWriter<byte>();
-        using var json = new JsonPieces(whole, answer, route.Response);
+        using var json = new JsonChunkWriter(whole, answer, route.Response);
         while (await json.WriteNextAsync())
         {
             // Buffer the whole response.
@@ -116,10 +116,10 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
     }
 
     // Streams the response in chunks, as fast as the client reads them.
-    private static async Task PassOnAsync(PlainHttpCall http, GatewayRoute route, LocalAnswer answer)
+    private static async Task PassOnAsync(PlainHttpCall http, GatewayRoute route, LocalResponseReader answer)
     {
         http.ResponseHeaders.ContentType = Json;
-        using var json = new JsonPieces(http.ResponseBody, answer, route.Response);
+        using var json = new JsonChunkWriter(http.ResponseBody, answer, route.Response);
         try
         {
             while (await json.WriteNextAsync())
@@ -141,13 +141,13 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
     }
 
     // Requests and responses flow independently. A malformed or truncated body ends the call.
-    private async Task ConverseAsync(PlainHttpCall http, GatewayRoute route)
+    private async Task RunCallAsync(PlainHttpCall http, GatewayRoute route)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.Cancelled, stop);
         CallOptions options = Options(http).WithCancellationToken(ended.Token);
         using AsyncDuplexStreamingCall<byte[], byte[]> call =
             calls.AsyncDuplexStreamingCall(route.Method, host: null, options);
-        var body = new JsonBody(http, http.RequestBody, route.Request, BodyBytesMax, ended.Token);
+        var body = new JsonBodyReader(http, http.RequestBody, route.Request, BodyBytesMax, ended.Token);
         Task<Exception?> sending = SendAsync(body, call.RequestStream, ended);
         try
         {
@@ -168,7 +168,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
 
     // Returns the exception that made it cancel the call, or null.
     private static async Task<Exception?> SendAsync(
-        JsonBody body, IClientStreamWriter<byte[]> requests, CancellationTokenSource ended)
+        JsonBodyReader body, IClientStreamWriter<byte[]> requests, CancellationTokenSource ended)
     {
         try
         {
@@ -177,7 +177,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
             await requests.CompleteAsync();
             return null;
         }
-        catch (Exception fault) when (fault is JsonRefusedException or BodyTooLargeException or IOException)
+        catch (Exception fault) when (fault is InvalidJsonRequestException or BodyTooLargeException or IOException)
         {
             await ended.CancelAsync();
             return fault;
@@ -198,7 +198,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
 
             // One write makes one HTTP chunk. Some clients parse each chunk as a complete message.
             using var line = new PooledBuffer();
-            JsonAnswer.Write(line, answers.Current, route.Response, "result");
+            JsonResponse.Write(line, answers.Current, route.Response, "result");
             line.Write(LineEnd);
             await http.ResponseBody.WriteAsync(line.Written, http.Cancelled);
         }
@@ -207,7 +207,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
     // If the response has started, its HTTP status is already sent, so the error becomes the last line of the body.
     private static async ValueTask EndAsync(PlainHttpCall http, Status status, bool isOfMany)
     {
-        byte[] error = JsonAnswer.OfError((int)status.StatusCode, status.Detail, isOfMany);
+        byte[] error = JsonResponse.OfError((int)status.StatusCode, status.Detail, isOfMany);
         if (http.HasStarted)
         {
             await http.ResponseBody.WriteAsync((byte[])[.. error, .. LineEnd], http.Cancelled);
@@ -220,5 +220,5 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
     }
 
     private static ValueTask RefuseAsync(PlainHttpCall http, int status, StatusCode code, string message) =>
-        http.WriteAsync(status, Json, JsonAnswer.OfError((int)code, message, isOfMany: false));
+        http.WriteAsync(status, Json, JsonResponse.OfError((int)code, message, isOfMany: false));
 }

@@ -23,7 +23,7 @@ internal static class JsonRequest
     private const int JsonDepthMax = 10_001;
 
     /// <param name="json">One complete value, as delimited by <see cref="JsonScanner"/>.</param>
-    /// <exception cref="JsonRefusedException">The value is not a valid message of that type.</exception>
+    /// <exception cref="InvalidJsonRequestException">The value is not a valid message of that type.</exception>
     public static byte[] ToMessage(ReadOnlySpan<byte> json, MessageDescriptor type)
     {
         var message = new ArrayBufferWriter<byte>(json.Length + 1);
@@ -36,7 +36,7 @@ internal static class JsonRequest
         catch (Exception fault) when (fault is JsonException or InvalidOperationException)
         {
             // The scanner does not detect invalid UTF-8 or unpaired surrogates, so they fail here.
-            throw new JsonRefusedException($"proto: {At(json, reader.TokenStartIndex)}: invalid UTF-8");
+            throw new InvalidJsonRequestException($"proto: {At(json, reader.TokenStartIndex)}: invalid UTF-8");
         }
 
         return message.WrittenSpan.ToArray();
@@ -49,7 +49,7 @@ internal static class JsonRequest
         if (reader.TokenType != JsonTokenType.StartObject)
             throw Unexpected(json, ref reader);
         if (depth == DepthMax)
-            throw new JsonRefusedException("proto: exceeded max recursion depth");
+            throw new InvalidJsonRequestException("proto: exceeded max recursion depth");
 
         var seen = new HashSet<FieldDescriptor>();
         var seenUnions = new HashSet<OneofDescriptor>();
@@ -66,12 +66,12 @@ internal static class JsonRequest
             }
 
             if (!seen.Add(field))
-                throw new JsonRefusedException($"proto: {At(json, at)}: duplicate field \"{name}\"");
+                throw new InvalidJsonRequestException($"proto: {At(json, at)}: duplicate field \"{name}\"");
             if (reader.TokenType == JsonTokenType.Null)
                 continue;
             if (field.RealContainingOneof is { } union && !seenUnions.Add(union))
             {
-                throw new JsonRefusedException(
+                throw new InvalidJsonRequestException(
                     $"proto: {At(json, at)}: error parsing \"{name}\", oneof {union.FullName} is already set");
             }
 
@@ -107,7 +107,7 @@ internal static class JsonRequest
         ReadOnlySpan<byte> json, ref Utf8JsonReader reader, FieldDescriptor field, IBufferWriter<byte> message,
         int depth)
     {
-        var wire = new WireFields(message, field.FieldNumber, isAlways: field.IsRepeated || field.HasPresence);
+        var wire = new ProtoFieldWriter(message, field.FieldNumber, isAlways: field.IsRepeated || field.HasPresence);
         if (field.FieldType == FieldType.Message)
         {
             var inner = new ArrayBufferWriter<byte>();
@@ -131,12 +131,12 @@ internal static class JsonRequest
         if (!isGood)
         {
             string kind = field.FieldType.ToString().ToLowerInvariant();
-            throw new JsonRefusedException($"proto: {At(json, reader.TokenStartIndex)}: " +
+            throw new InvalidJsonRequestException($"proto: {At(json, reader.TokenStartIndex)}: " +
                 $"invalid value for {kind} field {field.JsonName}: {Token(json, ref reader)}");
         }
     }
 
-    private static bool TryBool(ref Utf8JsonReader reader, WireFields wire)
+    private static bool TryBool(ref Utf8JsonReader reader, ProtoFieldWriter wire)
     {
         if (reader.TokenType is not (JsonTokenType.True or JsonTokenType.False))
             return false;
@@ -144,7 +144,7 @@ internal static class JsonRequest
         return true;
     }
 
-    private static bool TryText(ref Utf8JsonReader reader, WireFields wire)
+    private static bool TryText(ref Utf8JsonReader reader, ProtoFieldWriter wire)
     {
         if (reader.TokenType != JsonTokenType.String)
             return false;
@@ -152,15 +152,18 @@ internal static class JsonRequest
         return true;
     }
 
-    private static bool TryBytes(ref Utf8JsonReader reader, WireFields wire)
+    private static bool TryBytes(ref Utf8JsonReader reader, ProtoFieldWriter wire)
     {
-        if (reader.TokenType != JsonTokenType.String || !AnyBase64.TryDecode(Unescaped(ref reader), out byte[] bytes))
+        if (reader.TokenType != JsonTokenType.String ||
+            !LenientBase64.TryDecode(Unescaped(ref reader), out byte[] bytes))
+        {
             return false;
+        }
         wire.Bytes(bytes);
         return true;
     }
 
-    private static bool TryEnum(ref Utf8JsonReader reader, EnumDescriptor type, WireFields wire)
+    private static bool TryEnum(ref Utf8JsonReader reader, EnumDescriptor type, ProtoFieldWriter wire)
     {
         if (reader.TokenType == JsonTokenType.Number)
             return TryNumber(ref reader, int.MinValue, int.MaxValue, wire);
@@ -171,7 +174,7 @@ internal static class JsonRequest
         return true;
     }
 
-    private static bool TryNumber(ref Utf8JsonReader reader, Int128 min, Int128 max, WireFields wire)
+    private static bool TryNumber(ref Utf8JsonReader reader, Int128 min, Int128 max, ProtoFieldWriter wire)
     {
         ReadOnlySpan<byte> text = reader.TokenType switch
         {
@@ -179,7 +182,7 @@ internal static class JsonRequest
             JsonTokenType.String => Unescaped(ref reader),
             _ => default,
         };
-        if (!WholeNumber.TryParse(text, out Int128 number) || number < min || number > max)
+        if (!JsonInteger.TryParse(text, out Int128 number) || number < min || number > max)
             return false;
         wire.Number(unchecked((ulong)number));
         return true;
@@ -199,7 +202,7 @@ internal static class JsonRequest
         return text.AsSpan(0, reader.CopyString(text));
     }
 
-    private static JsonRefusedException Unexpected(ReadOnlySpan<byte> json, ref Utf8JsonReader reader) => new(
+    private static InvalidJsonRequestException Unexpected(ReadOnlySpan<byte> json, ref Utf8JsonReader reader) => new(
         $"proto: syntax error {At(json, reader.TokenStartIndex)}: unexpected token {Token(json, ref reader)}");
 
     // The token's source text, truncated for use in an error message.

@@ -15,7 +15,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
     private const int ReceiveBytes = 4096;
     private const string Authorization = "authorization";
 
-    private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
     private static readonly byte[] LineEnd = [(byte)'\n'];
 
     public async ValueTask AnswerAsync(PlainHttpCall http, GatewayRoute route)
@@ -32,9 +32,9 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
         Task receiving = ReceiveAsync(socket, incoming.Writer, ended);
         try
         {
-            var body = new JsonBody(http, incoming.Reader, route.Request, bodyBytesMax, ended.Token);
+            var body = new JsonBodyReader(http, incoming.Reader, route.Request, bodyBytesMax, ended.Token);
             var options = new CallOptions(metadata, cancellationToken: ended.Token);
-            await ConverseAsync(socket, route, body, options, ended);
+            await RunCallAsync(socket, route, body, options, ended);
             await CloseAsync(socket);
         }
         catch (Exception gone) when (gone is OperationCanceledException or WebSocketException or IOException)
@@ -49,8 +49,8 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
         }
     }
 
-    private async Task ConverseAsync(
-        WebSocket socket, GatewayRoute route, JsonBody body, CallOptions options, CancellationTokenSource ended)
+    private async Task RunCallAsync(
+        WebSocket socket, GatewayRoute route, JsonBodyReader body, CallOptions options, CancellationTokenSource ended)
     {
         Task<Status> sending = Task.FromResult(Status.DefaultSuccess);
         Status outcome;
@@ -59,7 +59,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
             if (route.Method.Type == MethodType.Unary)
             {
                 byte[] request = await body.ReadAsync() ?? [];
-                using LocalAnswer answer = await calls.AnswerAsync(route.Method, options, request);
+                using LocalResponseReader answer = await calls.AnswerAsync(route.Method, options, request);
                 await SendAsync(socket, route, answer, ended.Token);
             }
             else if (route.Method.Type == MethodType.ServerStreaming)
@@ -84,7 +84,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
         {
             outcome = refused.Status;
         }
-        catch (Exception refused) when (refused is JsonRefusedException or BodyTooLargeException)
+        catch (Exception refused) when (refused is InvalidJsonRequestException or BodyTooLargeException)
         {
             outcome = ToStatus(refused);
         }
@@ -94,7 +94,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
         }
 
         bool isOfMany = route.Method.Type != MethodType.Unary;
-        byte[] error = JsonAnswer.OfError((int)outcome.StatusCode, outcome.Detail, isOfMany);
+        byte[] error = JsonResponse.OfError((int)outcome.StatusCode, outcome.Detail, isOfMany);
         await socket.SendAsync(error, WebSocketMessageType.Text, endOfMessage: true, ended.Token);
     }
 
@@ -103,7 +103,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
 
     // Returns the status to report if it cancelled the call.
     private static async Task<Status> RequestsAsync(
-        JsonBody body, IClientStreamWriter<byte[]> requests, CancellationTokenSource stop)
+        JsonBodyReader body, IClientStreamWriter<byte[]> requests, CancellationTokenSource stop)
     {
         try
         {
@@ -111,7 +111,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
                 await requests.WriteAsync(request, stop.Token);
             await requests.CompleteAsync();
         }
-        catch (Exception refused) when (refused is JsonRefusedException or BodyTooLargeException)
+        catch (Exception refused) when (refused is InvalidJsonRequestException or BodyTooLargeException)
         {
             await stop.CancelAsync();
             return ToStatus(refused);
@@ -135,16 +135,16 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
         WebSocket socket, GatewayRoute route, byte[] answer, CancellationToken cancelled)
     {
         var json = new ArrayBufferWriter<byte>();
-        JsonAnswer.Write(json, answer, route.Response, "result");
+        JsonResponse.Write(json, answer, route.Response, "result");
         return socket.SendAsync(json.WrittenMemory, WebSocketMessageType.Text, endOfMessage: true, cancelled);
     }
 
     // Sends the response as one text message, with one frame per chunk.
     private static async Task SendAsync(
-        WebSocket socket, GatewayRoute route, LocalAnswer answer, CancellationToken cancelled)
+        WebSocket socket, GatewayRoute route, LocalResponseReader answer, CancellationToken cancelled)
     {
         var piece = new ArrayBufferWriter<byte>();
-        using var json = new JsonPieces(piece, answer, route.Response);
+        using var json = new JsonChunkWriter(piece, answer, route.Response);
         for (bool isMore = true; isMore;)
         {
             isMore = await json.WriteNextAsync();
@@ -182,7 +182,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
 
     private static async Task CloseAsync(WebSocket socket)
     {
-        using var patience = new CancellationTokenSource(ClosePatience);
+        using var patience = new CancellationTokenSource(CloseTimeout);
         await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, statusDescription: null, patience.Token);
     }
 }

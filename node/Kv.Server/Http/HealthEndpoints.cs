@@ -29,7 +29,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
     private static readonly string[] ReadyChecks = [DataCorruption, SerializableRead, LinearizableRead, NonLearner];
 
     /// <summary>Returns null if the path is not a health endpoint.</summary>
-    public async ValueTask<PlainAnswer?> TryAnswerAsync(PlainRequest request, CancellationToken cancelled) =>
+    public async ValueTask<PlainResponse?> TryAnswerAsync(PlainRequest request, CancellationToken cancelled) =>
         request.Path.Split('/') switch
         {
             ["", "health"] => await AnswerHealthAsync(request, cancelled),
@@ -42,10 +42,10 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
             _ => null,
         };
 
-    private async ValueTask<PlainAnswer> AnswerHealthAsync(PlainRequest request, CancellationToken cancelled)
+    private async ValueTask<PlainResponse> AnswerHealthAsync(PlainRequest request, CancellationToken cancelled)
     {
         if (request.Method != "GET")
-            return PlainAnswer.OnlyGet();
+            return PlainResponse.OnlyGet();
 
         string[] excluded = [.. request.Query("exclude").OfType<string>()];
         bool isSerializable = request.Query("serializable") is ["true", ..];
@@ -56,10 +56,10 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
         string text = JsonEncodedText.Encode(reason, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).ToString();
         string body = $$"""{"health":"{{word}}","reason":"{{text}}"}""";
         if (isHealthy)
-            return PlainAnswer.Of(200, PlainAnswer.Text, body);
+            return PlainResponse.Of(200, PlainResponse.Text, body);
 
         Log.HealthFailed(log, request.Path, 503, reason);
-        return PlainAnswer.Refuse(503, body);
+        return PlainResponse.Refuse(503, body);
     }
 
     /// <summary>Returns the reason why the node is unhealthy, or an empty string.</summary>
@@ -74,11 +74,11 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
         return error is null ? "" : $"RANGE ERROR:{error}";
     }
 
-    private async ValueTask<PlainAnswer> AnswerChecksAsync(
+    private async ValueTask<PlainResponse> AnswerChecksAsync(
         PlainRequest request, string type, string[] checks, CancellationToken cancelled)
     {
         if (request.Method != "GET")
-            return PlainAnswer.OnlyGet();
+            return PlainResponse.OnlyGet();
 
         string[] excluded = checks.Length == 1 ? [] : [.. request.Query("exclude").OfType<string>()];
         var lines = new StringBuilder();
@@ -94,11 +94,11 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
         if (!areAllGood)
         {
             Log.HealthFailed(log, request.Path, 503, lines.ToString());
-            return PlainAnswer.Refuse(503, lines.ToString());
+            return PlainResponse.Refuse(503, lines.ToString());
         }
 
         bool isVerbose = request.Query("verbose").Count > 0;
-        return PlainAnswer.Of(200, PlainAnswer.Text, $"{(isVerbose ? lines : "")}ok\n")
+        return PlainResponse.Of(200, PlainResponse.Text, $"{(isVerbose ? lines : "")}ok\n")
             .With("X-Content-Type-Options", "nosniff");
     }
 

@@ -7,22 +7,22 @@ namespace Kv.Server.Http;
 /// host name.</summary>
 internal sealed class HttpAccess(HttpSettings settings)
 {
-    private const string Anybody = "*";
+    private const string Wildcard = "*";
 
     /// <summary>The response to a CORS preflight request.</summary>
-    public static PlainAnswer Preflight { get; } = PlainAnswer.Of(200, PlainAnswer.Text, "");
+    public static PlainResponse Preflight { get; } = PlainResponse.Of(200, PlainResponse.Text, "");
 
     /// <summary>Returns an error response if the request's host is not allowed, otherwise null.</summary>
-    public PlainAnswer? Refuse(PlainRequest request) =>
+    public PlainResponse? Refuse(PlainRequest request) =>
         request.IsSecured || IsAllowed(settings.Hosts, HostOf(request))
             ? null
-            : PlainAnswer.Refuse(
+            : PlainResponse.Refuse(
                 421, $"The host '{HostOf(request)}' is not allowed. To allow it, add it to --host-whitelist.");
 
     /// <summary>The CORS headers for a response. Empty if the origin is not allowed.</summary>
     public IReadOnlyList<(string Name, string Value)> OriginHeaders(PlainRequest request)
     {
-        string origin = settings.Origins.Contains(Anybody) ? Anybody : request.Header("Origin");
+        string origin = settings.Origins.Contains(Wildcard) ? Wildcard : request.Header("Origin");
         if (origin.Length == 0 || !IsAllowed(settings.Origins, origin))
             return [];
         return
@@ -34,7 +34,7 @@ internal sealed class HttpAccess(HttpSettings settings)
     }
 
     private static bool IsAllowed(IReadOnlyList<string> allowed, string name) =>
-        allowed.Count == 0 || allowed.Contains(Anybody) || allowed.Contains(name);
+        allowed.Count == 0 || allowed.Contains(Wildcard) || allowed.Contains(name);
 
     /// <summary>The Host header without its port.</summary>
     private static string HostOf(PlainRequest request)

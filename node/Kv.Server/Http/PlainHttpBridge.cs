@@ -7,7 +7,7 @@ public static class PlainHttpBridge
 {
     /// <summary>Creates the handler that a <see cref="GrpcServer"/> calls for non-gRPC requests.</summary>
     public static PlainHttpMethod ToMethod(
-        Func<PlainRequest, CancellationToken, ValueTask<PlainAnswer>> answer) =>
+        Func<PlainRequest, CancellationToken, ValueTask<PlainResponse>> answer) =>
         async call =>
         {
             var result = await answer(ToRequest(call), call.Cancelled);
@@ -20,7 +20,7 @@ public static class PlainHttpBridge
             IsSecured = call.IsTls,
         };
 
-    public static ValueTask GiveAsync(PlainHttpCall call, PlainAnswer answer)
+    public static ValueTask GiveAsync(PlainHttpCall call, PlainResponse answer)
     {
         foreach ((string name, string value) in answer.Headers)
             call.ResponseHeaders[name] = value;

@@ -8,8 +8,8 @@ namespace Kv.Server.Logging;
 internal sealed class LineQueue : IDisposable
 {
     private const int LinesMax = 8192;
-    private const int LesserLinesMax = LinesMax * 3 / 4;
-    private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(3);
+    private const int LowPriorityLinesMax = LinesMax * 3 / 4;
+    private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(3);
 
     private readonly object _gate = new();
     private readonly IReadOnlyList<ILogOutput> _outputs;
@@ -34,7 +34,7 @@ internal sealed class LineQueue : IDisposable
         bool isLesser = line.Level < LogLevel.Warning;
         lock (_gate)
         {
-            if (_isStopping || _waiting.Count >= (isLesser ? LesserLinesMax : LinesMax))
+            if (_isStopping || _waiting.Count >= (isLesser ? LowPriorityLinesMax : LinesMax))
             {
                 _dropped++;
                 return;
@@ -55,7 +55,7 @@ internal sealed class LineQueue : IDisposable
             Monitor.Pulse(_gate);
         }
 
-        _thread.Join(FarewellMax);
+        _thread.Join(FlushTimeout);
     }
 
     private void Run()

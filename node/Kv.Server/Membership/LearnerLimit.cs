@@ -10,9 +10,9 @@ namespace Kv.Server.Membership;
 /// <para>etcd members ignore the stored limit and use their own flag, which defaults to 1, so they could reject a
 /// learner that other members accept. A second learner is therefore proposed only if every started member is known to
 /// use the stored limit.</para></summary>
-internal sealed class LearnerLimit(int max, ulong self, MemberBook members, PeerClient peers, ILogger log)
+internal sealed class LearnerLimit(int max, ulong self, MembershipStore members, PeerClient peers, ILogger log)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Encodes the context of the entry that adds the learner. Throws with etcd's status if there are too many
     /// learners.</summary>
@@ -20,7 +20,7 @@ internal sealed class LearnerLimit(int max, ulong self, MemberBook members, Peer
     {
         int learners = members.Members.Count(static member => member.IsLearner);
         if (learners >= max)
-            throw Calls.Refusal.ToException(KvError.TooManyLearners);
+            throw Calls.GrpcErrors.ToException(KvError.TooManyLearners);
         if (learners == 0)
             return MemberJson.Encode(learner);
         foreach (ClusterMember member in members.Members.Where(member => member.IsStarted && member.Id != self))
@@ -28,15 +28,15 @@ internal sealed class LearnerLimit(int max, ulong self, MemberBook members, Peer
             if (await ReadsLimitAsync(member))
                 continue;
             Log.RefusedLearner(log, MemberIds.ToText(member.Id), member.Name);
-            throw Calls.Refusal.ToException(KvError.TooManyLearners);
+            throw Calls.GrpcErrors.ToException(KvError.TooManyLearners);
         }
 
         return MemberJson.EncodeLearner(learner, max);
     }
 
-    private async Task<bool> ReadsLimitAsync(ClusterMember member) => await PeerClient.AskInTurnAsync<bool>(
+    private async Task<bool> ReadsLimitAsync(ClusterMember member) => await PeerClient.TryEachUrlAsync<bool>(
         member.PeerUrls,
-        Patience,
+        RequestTimeout,
         async (url, limit) => await peers.ReadsLearnerLimitAsync(url, limit),
         CancellationToken.None) ?? false;
 }

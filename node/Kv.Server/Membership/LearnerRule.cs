@@ -7,7 +7,7 @@ namespace Kv.Server.Membership;
 
 /// <summary>Restricts the calls that a learner serves. As in etcd, only Status, serializable Range and Snapshot are
 /// allowed. Other calls must go to a voter, because a learner may still be catching up.</summary>
-internal sealed class LearnerRule(ulong self, MemberBook members)
+internal sealed class LearnerRule(ulong self, MembershipStore members)
 {
     private const string StatusPath = "/etcdserverpb.Maintenance/Status";
     private const string SnapshotPath = "/etcdserverpb.Maintenance/Snapshot";
@@ -24,5 +24,5 @@ internal sealed class LearnerRule(ulong self, MemberBook members)
     /// serializable.</summary>
     public Status Admit(GrpcMethod method) => !_isLearner || method.Path is StatusPath or SnapshotPath or RangePath
         ? Status.DefaultSuccess
-        : Refusal.ToStatus(KvError.NotSupportedForLearner);
+        : GrpcErrors.ToStatus(KvError.NotSupportedForLearner);
 }

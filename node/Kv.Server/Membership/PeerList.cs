@@ -8,7 +8,7 @@ namespace Kv.Server.Membership;
 /// <param name="told">The member list received when joining. This member must talk to those peers long before it
 /// applies the entries that add them.</param>
 internal sealed class PeerList(
-    ulong self, MemberBook members, IReadOnlyList<ClusterMember> told, PeerTransport transport)
+    ulong self, MembershipStore members, IReadOnlyList<ClusterMember> told, PeerTransport transport)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, IReadOnlyList<string>> _known = [];
@@ -21,7 +21,7 @@ internal sealed class PeerList(
             ClusterMember[] others =
             [
                 .. members.Members.Where(member => member.Id != self),
-                .. told.Where(member => member.Id != self && IsYetToCome(member.Id)),
+                .. told.Where(member => member.Id != self && IsNotYetAdded(member.Id)),
             ];
             foreach (ulong gone in _known.Keys.Except(others.Select(member => member.Id)).ToArray())
             {
@@ -34,7 +34,7 @@ internal sealed class PeerList(
         }
     }
 
-    private bool IsYetToCome(ulong id) => members.Find(id) is null && !members.IsRemoved(id);
+    private bool IsNotYetAdded(ulong id) => members.Find(id) is null && !members.IsRemoved(id);
 
     private void Update(ClusterMember member)
     {

@@ -6,7 +6,7 @@ using Kv.Server.Calls;
 using Kv.Server.Http;
 using Kv.Server.Peers;
 using Kv.Server.Startup;
-using Kv.Server.Upkeep;
+using Kv.Server.Housekeeping;
 using Kv.Store;
 
 namespace Kv.Server.Membership;
@@ -41,7 +41,7 @@ internal sealed class PeerMember(
 
     /// <summary>Call this once, before any request arrives. The services cannot be passed to the constructor, because
     /// they depend on the transport, which depends on this object.</summary>
-    public void AnswerBy(PeerServices services) => _services = services;
+    public void SetServices(PeerServices services) => _services = services;
 
     public bool IsRemoved(NodeId member) => store.Members.IsRemoved(member.Value);
 
@@ -79,55 +79,55 @@ internal sealed class PeerMember(
 
     public void OnRemoved() => onRemoved();
 
-    public async ValueTask<PeerAnswer<IReadOnlyList<ClusterMember>>> PromoteAsync(
+    public async ValueTask<PeerResult<IReadOnlyList<ClusterMember>>> PromoteAsync(
         NodeId member, string token, CancellationToken cancelled)
     {
         try
         {
-            Services.Gate.RequireRoot(token);
+            Services.Authorizer.RequireRoot(token);
         }
         catch (RpcException refused)
         {
-            return PeerAnswer.Refuse<IReadOnlyList<ClusterMember>>(Failed, refused.Status.Detail);
+            return PeerResult.Refuse<IReadOnlyList<ClusterMember>>(Failed, refused.Status.Detail);
         }
 
         return await Services.Reconfiguration.PromoteHereAsync(member.Value);
     }
 
-    public async ValueTask<PeerAnswer<PeerHash>> HashAsync(long revision, CancellationToken cancelled)
+    public async ValueTask<PeerResult<PeerHash>> HashAsync(long revision, CancellationToken cancelled)
     {
         try
         {
             KeyValueHash hash = await Services.Upkeep.HashKvAsync(revision);
-            return PeerAnswer.Of(
+            return PeerResult.Of(
                 new PeerHash(store.Kv.CurrentRevision, hash.Hash, hash.CompactRevision, hash.Revision));
         }
         catch (RpcException refused)
         {
             string text = refused.Status.Detail;
             const string Prefix = "etcdserver: ";
-            return PeerAnswer.Refuse<PeerHash>(
+            return PeerResult.Refuse<PeerHash>(
                 Bad, text.StartsWith(Prefix, StringComparison.Ordinal) ? text[Prefix.Length..] : text);
         }
     }
 
-    public ValueTask<PeerAnswer<long>> KeepAliveAsync(long lease, CancellationToken cancelled) =>
+    public ValueTask<PeerResult<long>> KeepAliveAsync(long lease, CancellationToken cancelled) =>
         Services.Leases.RenewForPeerAsync(lease);
 
-    public ValueTask<PeerAnswer<LeaseTimeToLiveResponse>> TimeToLiveAsync(
+    public ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
         LeaseTimeToLiveRequest request, CancellationToken cancelled) =>
         Services.Leases.TimeToLiveForPeerAsync(request);
 
-    public async ValueTask<PeerAnswer<bool>> IsDowngradeEnabledAsync(CancellationToken cancelled)
+    public async ValueTask<PeerResult<bool>> IsDowngradeEnabledAsync(CancellationToken cancelled)
     {
         try
         {
             await Services.Reads.ConfirmAsync();
-            return PeerAnswer.Of(store.Members.Downgrade is not null);
+            return PeerResult.Of(store.Members.Downgrade is not null);
         }
         catch (RpcException refused)
         {
-            return PeerAnswer.Refuse<bool>(Failed, refused.Status.Detail);
+            return PeerResult.Refuse<bool>(Failed, refused.Status.Detail);
         }
     }
 
@@ -154,8 +154,8 @@ internal sealed class PeerMember(
 /// <summary>The node components that serve non-Raft requests from peers.</summary>
 internal sealed record PeerServices(
     INodeHealth Health,
-    Gate Gate,
+    Authorizer Authorizer,
     Reconfiguration Reconfiguration,
-    LeaseDesk Leases,
-    StoreUpkeep Upkeep,
+    LeaseTtlHandler Leases,
+    StoreMaintenance Upkeep,
     LinearizableReads Reads);

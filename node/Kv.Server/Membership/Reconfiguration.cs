@@ -13,11 +13,11 @@ namespace Kv.Server.Membership;
 /// (<see cref="MembershipRules"/>).</summary>
 internal sealed class Reconfiguration(
     ulong self,
-    MemberBook members,
-    MembershipChanges changes,
+    MembershipStore members,
+    ConfChangeProposer changes,
     Inbox inbox,
     INetwork network,
-    LeaderCalls leader,
+    LeaderForwarder leader,
     bool isStrict,
     LearnerLimit learners,
     RoleMetrics metrics)
@@ -47,7 +47,7 @@ internal sealed class Reconfiguration(
         }
 
         if (members.Check(change, added.Id, json) is var error and not KvError.TooManyLearners)
-            Refusal.ThrowIfRefused(error); // the limit is checked next, with this member's flag
+            GrpcErrors.ThrowIfRefused(error); // the limit is checked next, with this member's flag
         if (added.IsLearner)
             json = await learners.EncodeAsync(added);
         await changes.ProposeAsync(change, added.Id, json);
@@ -55,7 +55,7 @@ internal sealed class Reconfiguration(
 
     public async Task RemoveAsync(ulong id)
     {
-        Refusal.ThrowIfRefused(members.Check(MemberChange.Remove, id, default));
+        GrpcErrors.ThrowIfRefused(members.Check(MemberChange.Remove, id, default));
         bool isVoter = members.Find(id) is { IsLearner: false };
         Require(!isVoter || Voters().Count() > 1, KvError.MemberNotEnoughStarted);
         if (isStrict && isVoter)
@@ -69,7 +69,7 @@ internal sealed class Reconfiguration(
         var updated = new ClusterMember(
             id, peerUrls, members.Find(id)?.IsLearner ?? false, Name: "", ClientUrls: []);
         byte[] json = MemberJson.Encode(updated);
-        Refusal.ThrowIfRefused(members.Check(MemberChange.Update, id, json));
+        GrpcErrors.ThrowIfRefused(members.Check(MemberChange.Update, id, json));
         await changes.ProposeAsync(MemberChange.Update, id, json);
     }
 
@@ -88,11 +88,11 @@ internal sealed class Reconfiguration(
 
     /// <summary>Promotes a learner if this member is the leader. Errors are returned in the peer protocol's format.
     /// </summary>
-    public async Task<PeerAnswer<IReadOnlyList<ClusterMember>>> PromoteHereAsync(ulong id)
+    public async Task<PeerResult<IReadOnlyList<ClusterMember>>> PromoteHereAsync(ulong id)
     {
         KvError error = await TryPromoteAsync(id);
-        PeerAnswer<IReadOnlyList<ClusterMember>> answer =
-            error == KvError.None ? PeerAnswer.Of(members.Members) : ToRefusal(error);
+        PeerResult<IReadOnlyList<ClusterMember>> answer =
+            error == KvError.None ? PeerResult.Of(members.Members) : ToRefusal(error);
         if (error == KvError.None)
             metrics.Promotions.Increment();
         else if (error != KvError.NotLeader)
@@ -144,14 +144,14 @@ internal sealed class Reconfiguration(
     private static void Require(bool holds, KvError otherwise)
     {
         if (!holds)
-            throw Refusal.ToException(otherwise);
+            throw GrpcErrors.ToException(otherwise);
     }
 
     // Maps "not leader" to null, so that the request is retried on the next leader.
-    private static Answered? Final(PeerAnswer<IReadOnlyList<ClusterMember>> answer) =>
+    private static Answered? Final(PeerResult<IReadOnlyList<ClusterMember>> answer) =>
         answer.Error == KvErrorTable.Text(KvError.NotLeader) ? null : new Answered(answer);
 
-    private static PeerAnswer<IReadOnlyList<ClusterMember>> ToRefusal(KvError error)
+    private static PeerResult<IReadOnlyList<ClusterMember>> ToRefusal(KvError error)
     {
         (int status, string text) = error switch
         {
@@ -160,10 +160,10 @@ internal sealed class Reconfiguration(
             KvError.LearnerNotReady => (Unfit, KvErrorTable.Text(error)),
             _ => (Failed, KvErrorTable.Text(error)),
         };
-        return PeerAnswer.Refuse<IReadOnlyList<ClusterMember>>(status, text);
+        return PeerResult.Refuse<IReadOnlyList<ClusterMember>>(status, text);
     }
 
-    private static RpcException ToException(PeerAnswer<IReadOnlyList<ClusterMember>> answer)
+    private static RpcException ToException(PeerResult<IReadOnlyList<ClusterMember>> answer)
     {
         KvError error = answer.Status switch
         {
@@ -172,8 +172,8 @@ internal sealed class Reconfiguration(
             Unfit => KvError.MemberNotLearner,
             _ => KvErrorTable.Find(answer.Error),
         };
-        return Refusal.ToException(error);
+        return GrpcErrors.ToException(error);
     }
 
-    private sealed record Answered(PeerAnswer<IReadOnlyList<ClusterMember>> Answer);
+    private sealed record Answered(PeerResult<IReadOnlyList<ClusterMember>> Answer);
 }

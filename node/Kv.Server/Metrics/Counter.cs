@@ -9,14 +9,14 @@ public interface IScalar
 /// <summary>A monotonic counter, cheap enough to update on every request.</summary>
 public sealed class Counter : IScalar
 {
-    private readonly Stripes _stripes = new(length: 1);
+    private readonly StripedCounters _stripes = new(length: 1);
     private Func<long>? _source;
 
     public double Value => _stripes.Sum(0) + (_source?.Invoke() ?? 0);
 
-    public void Increment() => Interlocked.Increment(ref _stripes.Mine()[0]);
+    public void Increment() => Interlocked.Increment(ref _stripes.CurrentStripe()[0]);
 
-    public void Add(long count) => Interlocked.Add(ref _stripes.Mine()[0], count);
+    public void Add(long count) => Interlocked.Add(ref _stripes.CurrentStripe()[0], count);
 
     /// <summary>Adds an external count, such as a field owned by one lane. The callback runs only when metrics are
     /// collected.</summary>

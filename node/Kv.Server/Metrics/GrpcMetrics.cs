@@ -26,7 +26,7 @@ public static class GrpcMetrics
         Add("grpc_server_started_total", "gRPC calls started.", counts => counts.Started);
         Add("grpc_server_msg_received_total", "gRPC messages received.", counts => counts.Received);
         Add("grpc_server_msg_sent_total", "gRPC messages sent.", counts => counts.Sent);
-        registry.Add(new ReadFamily(
+        registry.Add(new CallbackFamily(
             "grpc_server_handled_total", MetricKind.Counter,
             "gRPC calls completed, by status code.", () => Handled(methods())));
         registry.Counter("etcd_network_client_grpc_received_bytes_total", "Bytes received from gRPC clients.")
@@ -35,7 +35,7 @@ public static class GrpcMetrics
             .ReadFrom(() => methods().Sum(method => method.Counts.SentBytes));
 
         void Add(string name, string help, Func<CallCounts, long> read) =>
-            registry.Add(new ReadFamily(name, MetricKind.Counter, help, () => Sorted(methods())
+            registry.Add(new CallbackFamily(name, MetricKind.Counter, help, () => Sorted(methods())
                 .Select(method => (Labels(method), (double)read(method.Counts)))));
     }
 

@@ -15,7 +15,7 @@ public sealed class Histogram
     private const int MantissaBits = 52;
     private const long MantissaMask = (1L << MantissaBits) - 1;
 
-    private readonly Stripes _stripes;
+    private readonly StripedCounters _stripes;
     private readonly double[] _bounds;
     private readonly bool _isDoubling;
     private readonly long _startBits;
@@ -28,7 +28,7 @@ public sealed class Histogram
         _bounds = buckets.Bounds;
         _isDoubling = buckets is ExponentialBuckets;
         _startBits = BitConverter.DoubleToInt64Bits(_bounds[0]);
-        _stripes = new Stripes(_bounds.Length + 2); // the buckets, +Inf and the sum
+        _stripes = new StripedCounters(_bounds.Length + 2); // the buckets, +Inf and the sum
     }
 
     /// <summary>The inclusive upper bounds of the buckets.</summary>
@@ -36,9 +36,9 @@ public sealed class Histogram
 
     public void Observe(double value)
     {
-        if (_family.IsHeard)
-            _family.Tell(value, _tags);
-        Span<long> mine = _stripes.Mine();
+        if (_family.HasListener)
+            _family.Record(value, _tags);
+        Span<long> mine = _stripes.CurrentStripe();
         Interlocked.Increment(ref mine[BucketOf(value)]);
 
         ref long sum = ref mine[_bounds.Length + 1];

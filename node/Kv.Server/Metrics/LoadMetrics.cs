@@ -26,7 +26,7 @@ public sealed class LoadMetrics
         _waiting = registry.Gauge("kv_node_writes_waiting", "Write requests waiting for the Raft log.");
         _waitingMax = registry.Gauge(
             "kv_node_writes_waiting_max", "Limit on waiting write requests, derived from current throughput.");
-        registry.Add(new ReadFamily(
+        registry.Add(new CallbackFamily(
             "kv_node_requests_refused_total", MetricKind.Counter,
             "Calls refused because of overload, by reason.", Refused));
     }

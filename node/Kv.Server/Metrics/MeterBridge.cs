@@ -27,7 +27,7 @@ public sealed class MeterBridge : IDisposable
                     _meter.CreateObservableGauge(family.Name, () => Collector.Of(family).Values, null, family.Help);
                     break;
                 case MetricKind.Histogram:
-                    ((HistogramFamily)family).ShowIn(_meter);
+                    ((HistogramFamily)family).PublishTo(_meter);
                     break;
             }
         }

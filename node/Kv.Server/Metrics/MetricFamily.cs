@@ -126,19 +126,20 @@ public sealed class HistogramFamily(
     private Histogram<double>? _instrument;
 
     /// <summary>Whether the instrument has a listener.</summary>
-    internal bool IsHeard => _instrument is { Enabled: true };
+    internal bool HasListener => _instrument is { Enabled: true };
 
     /// <summary>Publishes this family through <paramref name="meter"/>, with its bucket bounds as advice for
     /// aggregators.</summary>
-    internal void ShowIn(Meter meter) => _instrument = meter.CreateHistogram(
+    internal void PublishTo(Meter meter) => _instrument = meter.CreateHistogram(
         Name,
         unit: null,
         Help,
         tags: null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = buckets.Bounds });
 
-    /// <summary>Forwards one observation to the listeners. Call this only if <see cref="IsHeard"/> is true.</summary>
-    internal void Tell(double value, KeyValuePair<string, object?>[] tags) => _instrument!.Record(value, tags);
+    /// <summary>Forwards one observation to the listeners. Call this only if <see cref="HasListener"/> is
+    /// true.</summary>
+    internal void Record(double value, KeyValuePair<string, object?>[] tags) => _instrument!.Record(value, tags);
 
     protected override Histogram Make(MetricLabels labels) => new(buckets, this, labels.ToTags());
 
@@ -147,7 +148,7 @@ public sealed class HistogramFamily(
 }
 
 /// <summary>A family whose series are read from a callback when metrics are collected.</summary>
-public sealed class ReadFamily(
+public sealed class CallbackFamily(
     string name, MetricKind kind, string help, Func<IEnumerable<(MetricLabels Labels, double Value)>> read)
     : MetricFamily(name, kind, help)
 {

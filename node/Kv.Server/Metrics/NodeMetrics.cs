@@ -22,7 +22,7 @@ public sealed class NodeMetrics : IDisposable
         Load = new LoadMetrics(Registry);
         Peers = new PeerMetrics(Registry);
         GrpcMetrics.AddTo(Registry, methods);
-        Handling = isExtensive ? new HandlingTimes(Registry) : null;
+        Handling = isExtensive ? new GrpcLatencyMetrics(Registry) : null;
         ProcessMetrics.AddTo(Registry);
         _bridge = new MeterBridge(Registry);
     }
@@ -48,7 +48,7 @@ public sealed class NodeMetrics : IDisposable
     public PeerMetrics Peers { get; }
 
     /// <summary>Null unless <c>--metrics=extensive</c> is set.</summary>
-    public HandlingTimes? Handling { get; }
+    public GrpcLatencyMetrics? Handling { get; }
 
     public void Dispose() => _bridge.Dispose();
 }

@@ -43,7 +43,7 @@ public static class ProcessMetrics
             () => GC.GetTotalPauseDuration().TotalSeconds);
         Counter(registry, "dotnet_gc_allocated_bytes_total", "Bytes allocated on the managed heap.",
             () => GC.GetTotalAllocatedBytes());
-        registry.Add(new ReadFamily(
+        registry.Add(new CallbackFamily(
             "dotnet_gc_collections_total", MetricKind.Counter, "Garbage collections, by generation.", Collections));
         Gauge(registry, "dotnet_thread_pool_threads", "Threads in the thread pool.", () => ThreadPool.ThreadCount);
         Gauge(registry, "dotnet_thread_pool_queue_length", "Work items queued for the thread pool.",
@@ -102,5 +102,5 @@ public static class ProcessMetrics
         registry.Gauge(name, help).ReadFrom(read);
 
     private static void Counter(MetricRegistry registry, string name, string help, Func<double> read) =>
-        registry.Add(new ReadFamily(name, MetricKind.Counter, help, () => [(MetricLabels.None, read())]));
+        registry.Add(new CallbackFamily(name, MetricKind.Counter, help, () => [(MetricLabels.None, read())]));
 }

@@ -22,7 +22,7 @@ internal sealed class ApplyObserver : IApplyObserver
     private readonly ILogger _log;
     private readonly OutcomeHistogram?[] _first = new OutcomeHistogram?[FirstFields];
     private readonly Dictionary<int, OutcomeHistogram> _others = [];
-    private readonly StateNotices _notices;
+    private readonly ClusterStateReporter _notices;
     private bool _hasToldV2;
     private long _last;
 
@@ -32,7 +32,7 @@ internal sealed class ApplyObserver : IApplyObserver
         _store = store;
         _slow = slow;
         _log = log;
-        _notices = new StateNotices(metrics.Server, store, log);
+        _notices = new ClusterStateReporter(metrics.Server, store, log);
     }
 
     public void OnInstalling(bool isUnderWay) => _metrics.Server.SnapshotsBeingApplied.Set(isUnderWay);
@@ -53,7 +53,7 @@ internal sealed class ApplyObserver : IApplyObserver
         // As in etcd, a "compacted" error does not count as a failure.
         HistogramOf(field).Observe(took, error is KvError.None or KvError.Compacted);
         if (took > _slow)
-            TellSlow(entry, took, error, reply);
+            LogSlow(entry, took, error, reply);
         if (field is LoggedRequest.PutField or LoggedRequest.TxnField or LoggedRequest.DeleteRangeField)
             return now;
 
@@ -77,11 +77,11 @@ internal sealed class ApplyObserver : IApplyObserver
         return found;
     }
 
-    private void TellSlow(ReadOnlySpan<byte> entry, TimeSpan took, KvError error, Reply? reply)
+    private void LogSlow(ReadOnlySpan<byte> entry, TimeSpan took, KvError error, Reply? reply)
     {
         _metrics.Server.Proposals.SlowApplies.Increment();
         int size = reply?.Message?.CalculateSize() ?? reply?.Encoded.Length ?? 0;
-        SlowRequests.TellApply(
+        SlowRequestLog.LogApply(
             _log, took, _slow, "", RequestNames.Describe(entry), $"size:{size.ToString(CultureInfo.InvariantCulture)}",
             error);
     }
@@ -98,14 +98,14 @@ internal sealed class ApplyObserver : IApplyObserver
                 _metrics.Leases.Revoked.Increment();
                 break;
             case InternalRaftRequest.AlarmFieldNumber:
-                _notices.NoticeAlarms();
+                _notices.ReportAlarmChanges();
                 break;
             case 0 when !_hasToldV2 && V2Keys.PathOf(entry) is { } path:
                 _hasToldV2 = true;
                 Log.IgnoredV2Write(_log, path);
                 break;
             default:
-                _notices.NoticeVersion();
+                _notices.ReportVersionChange();
                 break;
         }
     }

@@ -18,9 +18,9 @@ namespace Kv.Server.Observers;
 internal sealed class CallObserver(
     RequestMetrics metrics,
     ReplicaView view,
-    LeaderStreams streams,
+    RequireLeaderStreams streams,
     TimeSpan slow,
-    HandlingTimes? times,
+    GrpcLatencyMetrics? times,
     TimeProvider clock,
     ILogger log) : ICallObserver
 {
@@ -29,18 +29,18 @@ internal sealed class CallObserver(
 
     public Status OnBegun(GrpcCall call)
     {
-        if (Spans.AreWanted)
+        if (Spans.IsEnabled)
             call.Span = CallSpans.Begin(call);
         string? version = null;
         if (call.TryGetHeader(VersionHeader, out StringValues versions) && !TryReadUtf8(versions[0], out version))
-            return Refusal.ToStatus(KvError.InvalidClientApiVersion);
+            return GrpcErrors.ToStatus(KvError.InvalidClientApiVersion);
         bool isStream = call.Called.Type != MethodType.Unary;
         metrics.CountClient(isStream, version);
         bool hasLeader = view.Leader != default;
         if ((hasLeader && !isStream) || !WantsLeader(call))
             return Status.DefaultSuccess;
         if (!hasLeader)
-            return Refusal.ToStatus(KvError.NoLeader);
+            return GrpcErrors.ToStatus(KvError.NoLeader);
         streams.Add(call);
         return Status.DefaultSuccess;
     }
@@ -58,7 +58,7 @@ internal sealed class CallObserver(
         TimeSpan took = Stopwatch.GetElapsedTime(call.BegunAt, end);
         times?.Observe(call.Called, took);
         if (isUnary && took > slow)
-            SlowRequests.TellUnary(log, call, clock.GetUtcNow() - took, took);
+            SlowRequestLog.LogUnary(log, call, clock.GetUtcNow() - took, took);
     }
 
     private static bool WantsLeader(GrpcCall call) =>

@@ -9,7 +9,7 @@ namespace Kv.Server.Observers;
 
 /// <summary>Times the saving of snapshot markers and logs Raft log compactions.</summary>
 /// <param name="entriesMax">The number of entries applied between two snapshots.</param>
-internal sealed class CheckpointObserver(Observation observation, ulong memberId, long entriesMax)
+internal sealed class CheckpointObserver(NodeDiagnostics observation, ulong memberId, long entriesMax)
     : ICheckpointObserver
 {
     private readonly DiskMetrics _metrics = observation.Metrics.Disk;

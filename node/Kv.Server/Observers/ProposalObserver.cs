@@ -24,15 +24,15 @@ internal sealed class ProposalObserver(ProposalMetrics proposals, RequestMetrics
     {
         proposals.Ended.Increment();
         bool isDecided = IsDecided(error);
-        if (!isDecided && error != KvError.RequestTooLarge && !IsTooMuch(error))
+        if (!isDecided && error != KvError.RequestTooLarge && !IsOverload(error))
             proposals.Failed.Increment();
-        if (IsTooMuch(error))
+        if (IsOverload(error))
             return; // etcd rejects these before it starts timing
         long end = appliedAt != 0 ? appliedAt : Stopwatch.GetTimestamp();
         times.Observe(Stopwatch.GetElapsedTime(begunAt, end), isDecided);
     }
 
-    private static bool IsTooMuch(KvError error) => error is KvError.TooManyRequests or KvError.Overloaded;
+    private static bool IsOverload(KvError error) => error is KvError.TooManyRequests or KvError.Overloaded;
 
     // A proposal counts as successful once it is applied, even if applying it returned an error.
     private static bool IsDecided(KvError error) => error is not (

@@ -21,7 +21,7 @@ internal sealed class ReadObserver(NodeMetrics metrics, TimeSpan slow, ILogger l
         metrics.Requests.Range.Observe(took, error == KvError.None);
         _ranges.Observe(took, error == KvError.None);
         if (took > slow)
-            TellSlow(call, took, "read-only range ", $"size:{Text(replyBytes)}", error);
+            LogSlow(call, took, "read-only range ", $"size:{Text(replyBytes)}", error);
     }
 
     /// <summary>Counts a streamed range. It is not timed, because its duration depends on the client's speed.
@@ -38,7 +38,7 @@ internal sealed class ReadObserver(NodeMetrics metrics, TimeSpan slow, ILogger l
         TimeSpan took = Finish(call);
         _txns.Observe(took, error == KvError.None);
         if (took > slow)
-            TellSlow(call, took, "read-only txn ", "", error);
+            LogSlow(call, took, "read-only txn ", "", error);
     }
 
     private static TimeSpan Finish(GrpcCall call)
@@ -49,9 +49,9 @@ internal sealed class ReadObserver(NodeMetrics metrics, TimeSpan slow, ILogger l
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private void TellSlow(GrpcCall call, TimeSpan took, string prefix, string response, KvError error)
+    private void LogSlow(GrpcCall call, TimeSpan took, string prefix, string response, KvError error)
     {
         metrics.Server.Proposals.SlowApplies.Increment();
-        SlowRequests.TellApply(log, took, slow, prefix, $"size:{Text(call.ReceivedBytes)}", response, error);
+        SlowRequestLog.LogApply(log, took, slow, prefix, $"size:{Text(call.ReceivedBytes)}", response, error);
     }
 }

@@ -46,40 +46,40 @@ public interface IPeerMember
     /// <c>membership: ID not found</c>, 412 <c>membership: can only promote a learner member</c>, 412 <c>etcdserver:
     /// can only promote a learner member which is in sync with leader</c>, otherwise 500.</summary>
     /// <param name="token">The client's token from the <c>Authorization</c> header; empty if there was none.</param>
-    ValueTask<PeerAnswer<IReadOnlyList<ClusterMember>>> PromoteAsync(
+    ValueTask<PeerResult<IReadOnlyList<ClusterMember>>> PromoteAsync(
         NodeId id, string token, CancellationToken cancelled);
 
     /// <summary>Returns the key hash at a revision. Errors are returned as 400 with the error text.</summary>
-    ValueTask<PeerAnswer<PeerHash>> HashAsync(long revision, CancellationToken cancelled);
+    ValueTask<PeerResult<PeerHash>> HashAsync(long revision, CancellationToken cancelled);
 
     /// <summary>Handles a lease renewal forwarded by a follower and returns the TTL in seconds. Errors: 404 <c>lease
     /// not found</c>, 408 <c>waiting for node to catch up its applied index has timed out</c>, otherwise 400.
     /// </summary>
-    ValueTask<PeerAnswer<long>> KeepAliveAsync(long lease, CancellationToken cancelled);
+    ValueTask<PeerResult<long>> KeepAliveAsync(long lease, CancellationToken cancelled);
 
     /// <summary>Handles a TTL query forwarded by a follower. It fails like <see cref="KeepAliveAsync"/>, and also with
     /// 500 if this member loses leadership during the call.</summary>
-    ValueTask<PeerAnswer<LeaseTimeToLiveResponse>> TimeToLiveAsync(
+    ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
         LeaseTimeToLiveRequest request, CancellationToken cancelled);
 
     /// <summary>Checks with a linearizable read whether a downgrade is enabled. Errors are returned as 500.</summary>
-    ValueTask<PeerAnswer<bool>> IsDowngradeEnabledAsync(CancellationToken cancelled);
+    ValueTask<PeerResult<bool>> IsDowngradeEnabledAsync(CancellationToken cancelled);
 }
 
 /// <summary>The result of a peer request: either a value, or an HTTP status with etcd's error text.</summary>
-public readonly record struct PeerAnswer<T>(T? Value, int Status, string Error)
+public readonly record struct PeerResult<T>(T? Value, int Status, string Error)
 {
     public bool IsRefused => Error.Length > 0;
 }
 
 /// <summary>Factory methods for the results of peer requests.</summary>
-public static class PeerAnswer
+public static class PeerResult
 {
     private const int Done = 200;
 
-    public static PeerAnswer<T> Of<T>(T value) => new(value, Done, "");
+    public static PeerResult<T> Of<T>(T value) => new(value, Done, "");
 
-    public static PeerAnswer<T> Refuse<T>(int status, string error) => new(default, status, error);
+    public static PeerResult<T> Refuse<T>(int status, string error) => new(default, status, error);
 }
 
 /// <summary>The response of <c>/members/hashkv</c>.</summary>

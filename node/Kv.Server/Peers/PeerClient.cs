@@ -16,8 +16,8 @@ using Leasepb;
 
 namespace Kv.Server.Peers;
 
-/// <summary>The client for the non-Raft endpoints of <see cref="Inbound.PeerSite"/>. A missing or malformed response
-/// throws <see cref="HttpRequestException"/>. An error response is returned as a value.</summary>
+/// <summary>The client for the non-Raft endpoints of <see cref="Inbound.PeerHttpHandler"/>. A missing or malformed
+/// response throws <see cref="HttpRequestException"/>. An error response is returned as a value.</summary>
 /// <param name="tls">See <see cref="PeerTransportOptions.Tls"/>.</param>
 public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthenticationOptions>? tls) : IDisposable
 {
@@ -28,7 +28,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     /// <summary>Tries the URLs in order and returns the first result, or null if there is none.</summary>
     /// <param name="patience">The timeout for each URL.</param>
     /// <param name="ask">Sends the request. If it returns null, the next URL is tried.</param>
-    public static async Task<T?> AskInTurnAsync<T>(
+    public static async Task<T?> TryEachUrlAsync<T>(
         IEnumerable<string> urls,
         TimeSpan patience,
         Func<Uri, CancellationToken, Task<T?>> ask,
@@ -61,7 +61,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     /// <param name="which">Selects the server version or the cluster version.</param>
     internal Task<PeerVersion?> AskVersionAsync(
         ClusterMember member, TimeSpan patience, Func<NodeVersions, string> which, CancellationToken cancelled) =>
-        AskInTurnAsync<PeerVersion>(
+        TryEachUrlAsync<PeerVersion>(
             member.PeerUrls,
             patience,
             async (url, limit) =>
@@ -74,7 +74,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     public async Task<(ulong ClusterId, IReadOnlyList<ClusterMember> Members)> GetMembersAsync(
         Uri peer, CancellationToken cancelled)
     {
-        using HttpRequestMessage request = PeerHttp.CreateNameless(HttpMethod.Get, peer, "/members");
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/members");
         using HttpResponseMessage response = await SendAsync(request, cancelled);
         byte[] body = await ReadAsync(response, cancelled);
         if (!response.Headers.TryGetValues(PeerHeaders.ClusterId, out IEnumerable<string>? ids)
@@ -88,7 +88,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
 
     public async Task<NodeVersions> GetVersionsAsync(Uri peer, CancellationToken cancelled)
     {
-        using HttpRequestMessage request = PeerHttp.CreateNameless(HttpMethod.Get, peer, "/version");
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/version");
         using HttpResponseMessage response = await SendAsync(request, cancelled);
         JsonElement root = ParseObject(await ReadAsync(response, cancelled));
         return new NodeVersions(Text(root, "etcdserver"), Text(root, "etcdcluster"), Text(root, "storage"));
@@ -97,7 +97,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     /// <summary>Whether the peer uses the learner limit stored in an add-learner entry.</summary>
     public async Task<bool> ReadsLearnerLimitAsync(Uri peer, CancellationToken cancelled)
     {
-        using HttpRequestMessage request = PeerHttp.CreateNameless(HttpMethod.Get, peer, "/version");
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/version");
         request.Headers.Add(PeerHeaders.LearnerLimit, "entry");
         using HttpResponseMessage response = await SendAsync(request, cancelled);
         return response.Headers.Contains(PeerHeaders.LearnerLimit);
@@ -106,17 +106,17 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     /// <summary>Whether the peer's cluster is being downgraded.</summary>
     public async Task<bool> IsDowngradeEnabledAsync(Uri peer, CancellationToken cancelled)
     {
-        using HttpRequestMessage request = PeerHttp.CreateNameless(HttpMethod.Get, peer, "/downgrade/enabled");
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/downgrade/enabled");
         using HttpResponseMessage response = await SendAsync(request, cancelled);
         return (await ReadAsync(response, cancelled)).AsSpan().Trim((byte)'\n').SequenceEqual("true"u8);
     }
 
     /// <summary>Fetches the peer's key hash at a revision. Returns an error if the peer does not have that revision.
     /// </summary>
-    public async Task<PeerAnswer<PeerHash>> GetHashAsync(
+    public async Task<PeerResult<PeerHash>> GetHashAsync(
         Uri peer, ulong clusterId, long revision, CancellationToken cancelled)
     {
-        using HttpRequestMessage request = PeerHttp.CreateNameless(HttpMethod.Get, peer, "/members/hashkv");
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/members/hashkv");
         request.Headers.TryAddWithoutValidation(PeerHeaders.ClusterId, PeerHeaders.ToText(clusterId));
         request.Content = new ByteArrayContent(
             Encoding.UTF8.GetBytes(new JsonObject { ["revision"] = revision }.ToJsonString()));
@@ -126,50 +126,50 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
             return await RefusalAsync<PeerHash>(response, cancelled);
         JsonElement root = ParseObject(await ReadAsync(response, cancelled));
         long current = root.TryGetProperty("header", out JsonElement header) ? Number(header, "revision") : 0;
-        return PeerAnswer.Of(new PeerHash(
+        return PeerResult.Of(new PeerHash(
             current, (uint)Number(root, "hash"), Number(root, "compact_revision"), Number(root, "hash_revision")));
     }
 
     /// <summary>Renews a lease on the leader and returns its TTL in seconds.</summary>
-    public async Task<PeerAnswer<long>> KeepAliveAsync(Uri leader, long lease, CancellationToken cancelled)
+    public async Task<PeerResult<long>> KeepAliveAsync(Uri leader, long lease, CancellationToken cancelled)
     {
-        (byte[]? body, PeerAnswer<long> refusal) = await PostAsync<long>(
+        (byte[]? body, PeerResult<long> refusal) = await PostAsync<long>(
             leader, "/leases", new LeaseKeepAliveRequest { ID = lease }, cancelled);
-        return body is null ? refusal : PeerAnswer.Of(Parse(body, LeaseKeepAliveResponse.Parser).TTL);
+        return body is null ? refusal : PeerResult.Of(Parse(body, LeaseKeepAliveResponse.Parser).TTL);
     }
 
-    public async Task<PeerAnswer<LeaseTimeToLiveResponse>> TimeToLiveAsync(
+    public async Task<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
         Uri leader, LeaseTimeToLiveRequest asked, CancellationToken cancelled)
     {
-        (byte[]? body, PeerAnswer<LeaseTimeToLiveResponse> refusal) = await PostAsync<LeaseTimeToLiveResponse>(
+        (byte[]? body, PeerResult<LeaseTimeToLiveResponse> refusal) = await PostAsync<LeaseTimeToLiveResponse>(
             leader, "/leases/internal", new LeaseInternalRequest { LeaseTimeToLiveRequest = asked }, cancelled);
         if (body is null)
             return refusal;
         return Parse(body, LeaseInternalResponse.Parser).LeaseTimeToLiveResponse is { } life
-            ? PeerAnswer.Of(life)
+            ? PeerResult.Of(life)
             : throw new HttpRequestException("the peer's lease response is empty");
     }
 
     /// <summary>Asks the leader to promote a learner.</summary>
-    public async Task<PeerAnswer<IReadOnlyList<ClusterMember>>> PromoteAsync(
+    public async Task<PeerResult<IReadOnlyList<ClusterMember>>> PromoteAsync(
         Uri leader, ulong id, string token, CancellationToken cancelled)
     {
         string path = "/members/promote/" + id.ToString(CultureInfo.InvariantCulture);
-        using HttpRequestMessage request = PeerHttp.CreateNameless(HttpMethod.Post, leader, path);
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Post, leader, path);
         if (token.Length > 0)
             request.Headers.TryAddWithoutValidation("Authorization", token);
         using HttpResponseMessage response = await _http.SendAsync(request, cancelled);
         return response.StatusCode == HttpStatusCode.OK
-            ? PeerAnswer.Of(ParseMembers(await ReadAsync(response, cancelled)))
+            ? PeerResult.Of(ParseMembers(await ReadAsync(response, cancelled)))
             : await RefusalAsync<IReadOnlyList<ClusterMember>>(response, cancelled);
     }
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<(byte[]? Body, PeerAnswer<T> Refusal)> PostAsync<T>(
+    private async Task<(byte[]? Body, PeerResult<T> Refusal)> PostAsync<T>(
         Uri peer, string path, IMessage message, CancellationToken cancelled)
     {
-        using HttpRequestMessage request = PeerHttp.CreateNameless(HttpMethod.Post, peer, path);
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Post, peer, path);
         request.Content = new ByteArrayContent(message.ToByteArray());
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/protobuf");
         using HttpResponseMessage response = await _http.SendAsync(request, cancelled);
@@ -187,20 +187,20 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
             throw new HttpRequestException($"the peer returned HTTP status {(int)response.StatusCode}");
     }
 
-    private static async Task<PeerAnswer<T>> RefusalAsync<T>(
+    private static async Task<PeerResult<T>> RefusalAsync<T>(
         HttpResponseMessage response, CancellationToken cancelled)
     {
-        string error = await ToTheEndAsync(PeerAnswers.ReadErrorAsync(response, cancelled));
-        return PeerAnswer.Refuse<T>(
+        string error = await MapTruncationAsync(PeerResponseReader.ReadErrorAsync(response, cancelled));
+        return PeerResult.Refuse<T>(
             (int)response.StatusCode, error.Length > 0 ? error : response.StatusCode.ToString());
     }
 
     private static Task<byte[]> ReadAsync(HttpResponseMessage response, CancellationToken cancelled) =>
-        ToTheEndAsync(ReadBodyAsync(response, cancelled));
+        MapTruncationAsync(ReadBodyAsync(response, cancelled));
 
     // HttpClient throws IOException for a truncated body, but HttpRequestException for truncated headers. Callers get
     // the latter for both.
-    private static async Task<T> ToTheEndAsync<T>(Task<T> reading)
+    private static async Task<T> MapTruncationAsync<T>(Task<T> reading)
     {
         try
         {

@@ -34,29 +34,30 @@ internal static class PeerHeaders
     public static string ToText(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
 
     /// <summary>Checks the sender's headers against this member's cluster ID and version.</summary>
-    public static PeerFit Check(IHeaderDictionary headers, ulong clusterId, PeerVersion own)
+    public static PeerCompatibility Check(IHeaderDictionary headers, ulong clusterId, PeerVersion own)
     {
         if (!TryReadVersion(headers, Version, out PeerVersion remote)
             || !TryReadVersion(headers, MinClusterVersion, out PeerVersion oldest))
         {
-            return PeerFit.Senseless;
+            return PeerCompatibility.Senseless;
         }
 
         if (remote < PeerVersion.Oldest || oldest > own)
-            return PeerFit.WrongVersion;
-        return headers[ClusterId].ToString() == ToText(clusterId) ? PeerFit.Fits : PeerFit.WrongCluster;
+            return PeerCompatibility.WrongVersion;
+        return headers[ClusterId].ToString() == ToText(
+            clusterId) ? PeerCompatibility.Fits : PeerCompatibility.WrongCluster;
     }
 
     private static bool TryReadVersion(IHeaderDictionary headers, string name, out PeerVersion version)
     {
         string text = headers[name].ToString();
-        version = PeerVersion.Unspoken;
+        version = PeerVersion.Unreported;
         return text.Length == 0 || PeerVersion.TryParse(text, out version);
     }
 }
 
 /// <summary>The result of checking a peer request's headers.</summary>
-internal enum PeerFit
+internal enum PeerCompatibility
 {
     Fits,
 

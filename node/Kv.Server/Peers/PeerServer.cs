@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Peers;
 
-/// <summary>Serves <see cref="PeerSite"/> on the peer URLs, over HTTP/1.1 or, if the client starts with it, HTTP/2.
-/// Dispose the transport before this server, because only that ends the streams.</summary>
+/// <summary>Serves <see cref="PeerHttpHandler"/> on the peer URLs, over HTTP/1.1 or, if the client starts with it,
+/// HTTP/2. Dispose the transport before this server, because only that ends the streams.</summary>
 public sealed class PeerServer : IAsyncDisposable
 {
     private readonly GrpcServer _server;
@@ -24,7 +24,7 @@ public sealed class PeerServer : IAsyncDisposable
         ILogger log,
         Action<string, Exception>? onDamage = null)
     {
-        var site = new PeerSite(member, transport, snapshots, log);
+        var site = new PeerHttpHandler(member, transport, snapshots, log);
         _server = new GrpcServer(new GrpcServerOptions
         {
             PlainHttp = site.AnswerAsync,

@@ -16,7 +16,7 @@ namespace Kv.Server.Peers;
 public sealed class PeerTransport : INetwork, IAsyncDisposable
 {
     private readonly TransportScope _scope;
-    private readonly SlotCount _snapshotSlots;
+    private readonly ConcurrencyLimit _snapshotSlots;
     private readonly TaskSet _closing = new();
     private readonly Lock _gate = new();
 
@@ -28,10 +28,10 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     public PeerTransport(IPeerMember member, PeerTransportOptions options, ILogger log)
     {
         _scope = new TransportScope(member, options, log);
-        _snapshotSlots = new SlotCount(options.SnapshotsMax);
+        _snapshotSlots = new ConcurrencyLimit(options.SnapshotsMax);
     }
 
-    internal MessageIntake Intake => _scope.Intake;
+    internal InboundMessageFilter Intake => _scope.Intake;
 
     internal PeerTransportOptions Options => _scope.Options;
 
@@ -45,7 +45,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
             remote.Send(message);
     }
 
-    public void SendSnapshot(OutgoingSnapshot snapshot) => SendSnapshot(new StoreContent(snapshot));
+    public void SendSnapshot(OutgoingSnapshot snapshot) => SendSnapshot(new OutgoingSnapshotAdapter(snapshot));
 
     /// <summary>Sends a snapshot from any source.</summary>
     internal void SendSnapshot(IOutgoingSnapshot snapshot)

@@ -8,7 +8,7 @@ internal readonly record struct PeerVersion(int Major, int Minor) : IComparable<
     private const int Parts = 3;
 
     /// <summary>The version assumed for a peer that reports none.</summary>
-    public static PeerVersion Unspoken { get; } = new(2, 0);
+    public static PeerVersion Unreported { get; } = new(2, 0);
 
     /// <summary>The oldest supported peer version.</summary>
     public static PeerVersion Oldest { get; } = new(3, 0);

@@ -27,7 +27,7 @@ public sealed class ReceivedPageFiles(IDisk disk, MemberFiles files, DiskMetrics
     }
 
     // Uses a dedicated thread, because a sync can be slow and the pool has few threads.
-    private static Task RunAside(Action work) => Task.Factory.StartNew(
+    private static Task RunOnOwnThread(Action work) => Task.Factory.StartNew(
         work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private sealed class Incoming(
@@ -36,7 +36,7 @@ public sealed class ReceivedPageFiles(IDisk disk, MemberFiles files, DiskMetrics
         private const int BlockBytes = 1024 * 1024;
 
         // Bytes per sync. More would stall other users of the disk; less would spend more time syncing than writing.
-        private const long StretchBytes = 16 * BlockBytes;
+        private const long BytesPerSync = 16 * BlockBytes;
 
         private readonly IFile _file = disk.Open(path, FileAccessMode.Create);
         private readonly long _begun = Stopwatch.GetTimestamp();
@@ -67,7 +67,7 @@ public sealed class ReceivedPageFiles(IDisk disk, MemberFiles files, DiskMetrics
             await PassOnAsync();
             await _writing;
             await _settling;
-            await RunAside(Keep);
+            await RunOnOwnThread(Keep);
         }
 
         public async ValueTask DisposeAsync()
@@ -93,11 +93,11 @@ public sealed class ReceivedPageFiles(IDisk disk, MemberFiles files, DiskMetrics
 
         private async Task SettleAsync()
         {
-            if (_length - _settled < StretchBytes)
+            if (_length - _settled < BytesPerSync)
                 return;
             await _settling;
             _settled = _length;
-            _settling = RunAside(_file.Sync);
+            _settling = RunOnOwnThread(_file.Sync);
         }
 
         private void Keep()

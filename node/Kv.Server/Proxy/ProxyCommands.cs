@@ -37,7 +37,7 @@ internal sealed class ProxyCommands
         DefaultValueFactory = _ => ["127.0.0.1:2379"],
     };
 
-    public static bool AreMeant(string[] arguments) => arguments is ["gateway" or "grpc-proxy", ..];
+    public static bool IsCommand(string[] arguments) => arguments is ["gateway" or "grpc-proxy", ..];
 
     /// <summary>Returns the exit code, unless the gateway starts: it runs until a signal ends the process.</summary>
     public static Task<int> RunAsync(string[] arguments)
@@ -115,7 +115,7 @@ internal sealed class ProxyCommands
         {
             bool isInsecure = parsed.GetValue(_insecure);
             string file = parsed.GetRequiredValue(_authorities);
-            var authorities = isInsecure || file.Length == 0 ? null : AuthorityFile.Read(file, File.ReadAllBytes);
+            var authorities = isInsecure || file.Length == 0 ? null : CaFile.Read(file, File.ReadAllBytes);
             var discovery = new SrvDiscovery(domain, parsed.GetRequiredValue(_service), authorities, log);
             if (await discovery.FindAsync(isInsecure) is { Length: > 0 } found)
                 return found;

@@ -67,7 +67,7 @@ internal sealed class SrvDiscovery(string domain, string service, TrustAnchors? 
 
     private string? FindFault(X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors)
     {
-        if (shown is null || chain is null || !CertificateNames.AreFor(shown, domain.TrimEnd('.')))
+        if (shown is null || chain is null || !CertificateNames.MatchesHost(shown, domain.TrimEnd('.')))
             return $"x509: certificate is not valid for {domain}";
         if (authorities is not null)
             return authorities.FindFault(shown, chain, CertificateUse.Serving);

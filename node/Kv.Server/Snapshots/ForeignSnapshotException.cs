@@ -7,7 +7,7 @@ internal sealed class ForeignSnapshotException(string location, string? ownerUid
     ", so it was not overwritten or deleted. Choose another location, or delete it manually.")
 {
     /// <summary>Throws unless the location is empty or holds this owner's snapshot.</summary>
-    public static void ThrowIfForeign(string location, PlacedSnapshot? found, string ownerUid)
+    public static void ThrowIfForeign(string location, StoredSnapshotInfo? found, string ownerUid)
     {
         if (found is not null && found.OwnerUid != ownerUid)
             throw new ForeignSnapshotException(location, found.OwnerUid);

@@ -68,20 +68,20 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         command.SetAction((parsed, stop) => DoAsync(parsed, async () =>
         {
             // Lower the CPU priority, because a latency-sensitive member may run on the same machine.
-            ThreadPriorities.GiveWay();
+            ThreadPriorities.LowerPriority();
             var options = new TakeOptions
             {
                 Endpoints = ReadEndpoints(parsed.GetRequiredValue(endpoints)),
                 OwnerUid = ReadOwner(parsed),
                 ScratchFolder = parsed.GetRequiredValue(scratch),
                 ClusterId = ReadId(parsed.GetValue(cluster)),
-                AuthorityFile = parsed.GetValue(authority),
+                CaFile = parsed.GetValue(authority),
                 CertificateFile = parsed.GetValue(certificate),
                 KeyFile = parsed.GetValue(key),
                 Login = UserLogin.FromEnvironment(),
             };
-            using ISnapshotPlace place = Open(parsed, to);
-            return (await new SnapshotTake(place, options).RunAsync(stop)).ToJson();
+            using ISnapshotStorage place = Open(parsed, to);
+            return (await new SnapshotTaker(place, options).RunAsync(stop)).ToJson();
         }));
         return command;
     }
@@ -99,15 +99,15 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         };
         command.SetAction((parsed, stop) => DoAsync(parsed, async () =>
         {
-            using ISnapshotPlace place = Open(parsed, at);
+            using ISnapshotStorage place = Open(parsed, at);
             await place.DeleteAsync(ReadOwner(parsed), stop);
             return "{}";
         }));
         return command;
     }
 
-    private ISnapshotPlace Open(ParseResult parsed, Option<string> location) => SnapshotPlaces.Open(
-        SnapshotPlaces.ParseLocation(parsed.GetRequiredValue(location)),
+    private ISnapshotStorage Open(ParseResult parsed, Option<string> location) => SnapshotStorageFactory.Open(
+        SnapshotStorageFactory.ParseLocation(parsed.GetRequiredValue(location)),
         new S3Settings(parsed.GetValue(_s3Endpoint), parsed.GetValue(_s3Region)));
 
     private async Task<int> DoAsync(ParseResult parsed, Func<Task<string>> run)

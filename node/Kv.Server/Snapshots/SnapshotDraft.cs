@@ -47,7 +47,7 @@ internal sealed class SnapshotDraft : IAsyncDisposable
     public void Delete()
     {
         if (!_isMoved)
-            Shredder.Delete(File);
+            LargeFileDeleter.Delete(File);
     }
 
     public ValueTask DisposeAsync() => File.DisposeAsync();

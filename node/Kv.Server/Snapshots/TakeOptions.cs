@@ -16,7 +16,7 @@ internal sealed record TakeOptions
     public ulong ClusterId { get; init; }
 
     /// <summary>Paths of PEM files. If null, the system's CAs are trusted and no client certificate is sent.</summary>
-    public string? AuthorityFile { get; init; }
+    public string? CaFile { get; init; }
 
     public string? CertificateFile { get; init; }
 

@@ -29,8 +29,8 @@ internal sealed class UserLogin(string user, string password)
         + "ETCDCTL_USER and ETCDCTL_PASSWORD (spec.auth of a KvCluster), or give that role to the common name of the "
         + "client certificate");
 
-    /// <summary>Headers with a new token, because an earlier one may expire during a long transfer. Null if there is no
-    /// user or authentication is disabled.</summary>
+    /// <summary>Gets a new token each time, because an earlier one may expire during a long transfer. Null if there is
+    /// no user or if authentication is disabled.</summary>
     public static async Task<global::Grpc.Core.Metadata?> HeadersAsync(
         UserLogin? login, GrpcChannel channel, CancellationToken stop)
     {

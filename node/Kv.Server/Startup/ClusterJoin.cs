@@ -8,14 +8,14 @@ namespace Kv.Server.Startup;
 /// </summary>
 internal static class ClusterJoin
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     // The timeout for a new cluster is short, because its other members are usually not running yet.
-    private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan NewClusterTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Runs the bootstrap checks. Returns the cluster to join, or null if the cluster is new.</summary>
     /// <exception cref="BootstrapException">The member cannot start with the given flags.</exception>
-    public static async Task<JoinedCluster?> MeetAsync(
+    public static async Task<JoinedCluster?> DiscoverAsync(
         NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
     {
         if (!configuration.Bootstrap.IsNewCluster)
@@ -34,7 +34,7 @@ internal static class ClusterJoin
     {
         BootstrapSettings bootstrap = configuration.Bootstrap;
         (ulong clusterId, IReadOnlyList<ClusterMember> members) =
-            await AskOthersAsync(configuration, peers, Patience, cancelled)
+            await AskOthersAsync(configuration, peers, RequestTimeout, cancelled)
             ?? throw new BootstrapException("cannot fetch cluster info from peer urls: could not retrieve cluster "
                 + "information from the given URLs");
         if (members.Count != bootstrap.Members.Count)
@@ -61,12 +61,12 @@ internal static class ClusterJoin
         foreach (ClusterMember member in others)
         {
             PeerVersion? said = await peers.AskVersionAsync(
-                member, Patience, static versions => versions.Cluster, cancelled);
+                member, RequestTimeout, static versions => versions.Cluster, cancelled);
             if (said is not { } cluster)
                 continue;
             isSaid = true;
-            bool isTooLate = cluster > own
-                && !(cluster == own with { Minor = own.Minor + 1 } && await GoesDownAsync(member, peers, cancelled));
+            bool isTooLate = cluster > own &&
+                !(cluster == own with { Minor = own.Minor + 1 } && await IsDowngradingAsync(member, peers, cancelled));
             if (cluster < PeerVersion.Oldest || isTooLate)
                 throw new BootstrapException("incompatible with current running cluster");
         }
@@ -76,11 +76,11 @@ internal static class ClusterJoin
     }
 
     // Whether a downgrade to the previous minor version is enabled.
-    private static async Task<bool> GoesDownAsync(
+    private static async Task<bool> IsDowngradingAsync(
         ClusterMember member, PeerClient peers, CancellationToken cancelled) =>
-        await PeerClient.AskInTurnAsync<bool>(
+        await PeerClient.TryEachUrlAsync<bool>(
             member.PeerUrls,
-            Patience,
+            RequestTimeout,
             async (url, limit) => await peers.IsDowngradeEnabledAsync(url, limit),
             cancelled) ?? false;
 
@@ -91,7 +91,7 @@ internal static class ClusterJoin
     {
         if (configuration.Bootstrap.Members.Count < 2)
             return;
-        if (await AskOthersAsync(configuration, peers, ShortPatience, cancelled) is not { } found)
+        if (await AskOthersAsync(configuration, peers, NewClusterTimeout, cancelled) is not { } found)
             return;
 
         // The ID depends on the token. With another token this is another cluster, even if the URLs are the same.
@@ -107,7 +107,7 @@ internal static class ClusterJoin
         InitialMember own = Own(configuration);
         IEnumerable<string> urls = configuration.Bootstrap.Members
             .Where(member => member != own).SelectMany(member => member.PeerUrls).Select(url => url.ToString());
-        return PeerClient.AskInTurnAsync<(ulong, IReadOnlyList<ClusterMember>)>(
+        return PeerClient.TryEachUrlAsync<(ulong, IReadOnlyList<ClusterMember>)>(
             urls, patience, async (url, limit) => await peers.GetMembersAsync(url, limit), cancelled);
     }
 

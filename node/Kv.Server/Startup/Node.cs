@@ -13,7 +13,7 @@ using Kv.Server.Peers;
 using Kv.Server.Tls;
 using Kv.Server.Tokens;
 using Kv.Server.Tracing;
-using Kv.Server.Upkeep;
+using Kv.Server.Housekeeping;
 using Kv.Storage;
 using Kv.Storage.Log;
 using Kv.Store;
@@ -45,7 +45,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
 
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationTokenSource _stopJsonStreams = new();
-    private readonly PlainServers _plainServers = new(log);
+    private readonly PlainHttpServers _plainServers = new(log);
     private readonly NodeTls _tls = NodeTls.Load(configuration, TimeProvider.System, log);
     private IReadOnlyList<GrpcMethod> _methods = [];
     private int _exitCode = ExitFailed;
@@ -80,14 +80,14 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             : new SimpleTokens(TimeProvider.System, configuration.Auth.TokenLifetime);
         using var passwords = new PasswordLane(configuration.Auth.BcryptCost);
         using var metrics = new NodeMetrics(() => _methods, configuration.HasExtensiveMetrics);
-        var observation = new Observation(metrics, log);
-        using var peers = new PeerClient(PeerSide.DialTimeout(configuration.Timing), _tls.CallPeer);
+        var observation = new NodeDiagnostics(metrics, log);
+        using var peers = new PeerClient(PeerNetwork.DialTimeout(configuration.Timing), _tls.CallPeer);
         disk.CreateDirectory(configuration.Storage.Files.Snapshots);
         LogSummary? found = MemberLog.Find(disk, configuration.Storage.Files);
         if (found is null)
             DataMarker.RequireNone(configuration.Storage.DataMarker, configuration.Storage.DataDirectory);
         JoinedCluster? joined =
-            found is null ? await ClusterJoin.MeetAsync(configuration, peers, _stop.Token) : null;
+            found is null ? await ClusterJoin.DiscoverAsync(configuration, peers, _stop.Token) : null;
         using var member = OpenedMember.Open(disk, configuration, found, joined, tokens, lanes, observation);
         DataMarker.Leave(configuration.Storage.DataMarker);
         Log.StartingMember(log, MemberIds.ToText(member.MemberId), MemberIds.ToText(member.ClusterId));
@@ -96,7 +96,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         if (guard.IsTooOld())
             return ExitFailed;
 
-        PeerHashes hashes = await CompareAsync(member, peers, isNew: found is null);
+        PeerHashClient hashes = await CompareAsync(member, peers, isNew: found is null);
         var logins = new UserLogins(tokens, passwords);
         return await ServeAsync(new OpenedNode(member, disk, peers, joined, guard, hashes, logins, observation));
     }
@@ -105,25 +105,25 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     {
         OpenedMember member = opened.Member;
         StoreParts store = member.Store;
-        Observation observation = opened.Observation;
+        NodeDiagnostics observation = opened.NodeDiagnostics;
         NodeMetrics metrics = observation.Metrics;
         using var inbox = new Inbox(WaitingMax);
-        await using var peerSide = new PeerSide(
+        await using var peerSide = new PeerNetwork(
             configuration, member, _tls, inbox, opened.Disk, OnRemoved, OnDamage, OnRefused, observation);
         using var replicated = new ReplicatedMember(
             member, inbox, peerSide.Transport, peerSide.Snapshots, configuration, OnRemoved, OnFault, observation);
         // Declared here so that the servers always stop before the components they use.
-        await using PlainServers plainServers = _plainServers;
+        await using PlainHttpServers plainServers = _plainServers;
         WatchHub hub = OpenHub(member, replicated);
         NodeGauges.ConnectWatch(metrics.Watch, hub.Counters);
-        var clock = new LeaseClock(store.Leases, TimeProvider.System, new LeaseClockOptions
+        var clock = new LeaseExpiryTracker(store.Leases, TimeProvider.System, new LeaseExpiryOptions
         {
             Renewed = metrics.Leases.Renewed.Increment,
         });
         var services = new NodeServices(configuration, member, replicated, peerSide.Transport, opened.Peers, hub, clock,
             opened.Logins, observation);
-        var news = new LeaderNews(replicated.View, member.MemberId, TimeProvider.System, log);
-        LeaseKeeper keeper = CreateKeeper(clock, store, services, observation);
+        var news = new LeaderChangeLogger(replicated.View, member.MemberId, TimeProvider.System, log);
+        LeaseExpiry keeper = CreateKeeper(clock, store, services, observation);
 
         using var telemetry = NodeTelemetry.Start(configuration.Telemetry, metrics, log);
 
@@ -131,19 +131,19 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         await peerSide.StartAsync(
             services.ForPeers, opened.Joined?.Members ?? [], OnMembersChanged, _stop.Token);
         replicated.Start();
-        Task firstTicks = new FirstTicks(configuration.Timing, peerSide.Transport, inbox, TimeProvider.System)
+        Task firstTicks = new InitialTickAdvance(configuration.Timing, peerSide.Transport, inbox, TimeProvider.System)
             .RunAsync(_stop.Token);
         await using GrpcServer server = CreateServer(replicated, services, metrics);
         _methods = server.Methods;
         await ListenAsync(server, member, replicated, services, keeper, news, metrics);
-        await UpkeepLoops.RunAsync(
+        await BackgroundLoops.RunAsync(
             OnFault,
             firstTicks,
             keeper.RunAsync(_stop.Token),
-            replicated.QuotaWatch.RunAsync(services.Quota, _stop.Token),
+            replicated.QuotaMonitor.RunAsync(services.Quota, _stop.Token),
             CreateCompactor(store, replicated, services).RunAsync(_stop.Token),
             news.RunAsync(_stop.Token),
-            services.LeaderStreams.RunAsync(_stop.Token),
+            services.RequireLeaderStreams.RunAsync(_stop.Token),
             WatchVersions(member, replicated, services, opened.Peers),
             WatchForCorruption(store, replicated, services, opened.Hashes).RunAsync(_stop.Token),
             new WatchTicker(hub, TimeProvider.System).RunAsync(_stop.Token));
@@ -155,7 +155,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         void OnMembersChanged()
         {
             services.Learner.Update();
-            TellVersion(store.Members, metrics);
+            SetVersionMetric(store.Members, metrics);
             if (opened.Guard.IsTooOld())
                 exit(ExitFailed);
         }
@@ -164,11 +164,11 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     private PosixSignalRegistration ExitOn(PosixSignal signal, int exitCode) =>
         PosixSignalRegistration.Create(signal, context => OnSignal(context, exitCode));
 
-    private LeaseKeeper CreateKeeper(
-        LeaseClock clock, StoreParts store, NodeServices services, Observation observation) => new(
+    private LeaseExpiry CreateKeeper(
+        LeaseExpiryTracker clock, StoreParts store, NodeServices services, NodeDiagnostics observation) => new(
             clock,
             store.Auth,
-            services.ProvenLeadership,
+            services.LeadershipVerifier,
             services.Log,
             TimeProvider.System,
             configuration.Timing.Election,
@@ -179,22 +179,22 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             configuration.Compaction.Auto, store.Kv, replicated.View, services.Log, TimeProvider.System, log);
 
     // A new member has nothing to compare.
-    private async Task<PeerHashes> CompareAsync(OpenedMember member, PeerClient peers, bool isNew)
+    private async Task<PeerHashClient> CompareAsync(OpenedMember member, PeerClient peers, bool isNew)
     {
         TimeSpan patience = configuration.Timing.RequestTimeout;
-        var hashes = new PeerHashes(member.MemberId, member.ClusterId, member.Store.Members, peers, patience, log);
+        var hashes = new PeerHashClient(member.MemberId, member.ClusterId, member.Store.Members, peers, patience, log);
         if (!isNew && configuration.Corruption.HasInitialCheck)
-            await InitialCheck.RunAsync(member, hashes, patience, log, _stop.Token);
+            await InitialCorruptionCheck.RunAsync(member, hashes, patience, log, _stop.Token);
         return hashes;
     }
 
     private Task WatchVersions(
         OpenedMember member, ReplicatedMember replicated, NodeServices services, PeerClient peers)
     {
-        MemberBook members = member.Store.Members;
+        MembershipStore members = member.Store.Members;
         var versions = new MemberVersions(member.MemberId, configuration.Member.AnnouncedVersion, members, peers);
         var monitor = new VersionMonitor(versions, members, replicated.View, services.Log, TimeProvider.System);
-        var downgrades = new DowngradeWatch(
+        var downgrades = new DowngradeMonitor(
             versions,
             members,
             replicated.View,
@@ -205,11 +205,11 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         return Task.WhenAll(monitor.RunAsync(_stop.Token), downgrades.RunAsync(_stop.Token));
     }
 
-    private CorruptionWatch WatchForCorruption(
-        StoreParts store, ReplicatedMember replicated, NodeServices services, PeerHashes hashes) => new(
+    private CorruptionMonitor WatchForCorruption(
+        StoreParts store, ReplicatedMember replicated, NodeServices services, PeerHashClient hashes) => new(
             hashes.Self,
             store,
-            new CorruptionWatch.NodeParts(services.Upkeep, services.Reads, services.Log, replicated.View),
+            new CorruptionMonitor.NodeParts(services.Upkeep, services.Reads, services.Log, replicated.View),
             hashes,
             configuration.Corruption,
             TimeProvider.System,
@@ -254,19 +254,20 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         OpenedMember member,
         ReplicatedMember replicated,
         NodeServices services,
-        LeaseKeeper keeper,
-        LeaderNews news,
+        LeaseExpiry keeper,
+        LeaderChangeLogger news,
         NodeMetrics metrics)
     {
-        var site = new PlainSite(new HealthEndpoints(services.Health, metrics.Health, log), services.Health, metrics);
+        var site = new MonitoringEndpoints(
+            new HealthEndpoints(services.Health, metrics.Health, log), services.Health, metrics);
         await ServeMetricsAsync(member, replicated, services, metrics, site);
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (!ListensWhenReady)
             await BindClientPortsAsync(server, site, member, services.Budget, ready.Task);
-        var publisher = new Publisher(
+        var publisher = new MemberPublisher(
             services.Log, replicated.View, member.Store.Members, member.MemberId, configuration.Member);
         await publisher.PublishAsync(_stop.Token);
-        keeper.NoticeLeadership();
+        keeper.SyncLeadership();
         news.Look();
         Log.PublishedMember(
             log,
@@ -284,20 +285,20 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             await BindClientPortsAsync(server, site, member, services.Budget, ready.Task);
         Log.ReadyToServe(log);
         foreach (NodeUrl url in configuration.Member.ListenClientUrls)
-            TellServing(url, plainToo: configuration.Member.ListenClientHttpUrls.Count == 0);
+            LogServing(url, plainToo: configuration.Member.ListenClientHttpUrls.Count == 0);
         Systemd.NotifyReady(log);
     }
 
     private async Task BindClientPortsAsync(
-        GrpcServer server, PlainSite site, OpenedMember member, CallBudget budget, Task ready)
+        GrpcServer server, MonitoringEndpoints site, OpenedMember member, CallBudget budget, Task ready)
     {
         MemberSettings self = configuration.Member;
         var gateway = configuration.Http.HasGateway
             ? new JsonGateway(server.Local, configuration.Limits.MessageBytesMax, _stopJsonStreams.Token)
             : null;
-        var clients = new ClientSite(site, gateway, configuration, () => member.Store.Auth.IsEnabled);
+        var clients = new ClientHttpHandler(site, gateway, configuration, () => member.Store.Auth.IsEnabled);
         if (self.ListenClientHttpUrls.Count == 0)
-            server.AnswerPlainBy(clients.AnswerAsync);
+            server.SetPlainHttpHandler(clients.AnswerAsync);
         await server.StartAsync(
             ListenEndPoints.Of(self.ListenClientUrls, _tls.Clients).Select(port => port with { Ready = ready }),
             _stop.Token);
@@ -311,11 +312,11 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         ReplicatedMember replicated,
         NodeServices services,
         NodeMetrics metrics,
-        PlainSite site)
+        MonitoringEndpoints site)
     {
         NodeGauges.Connect(metrics, member, replicated.View, services.Quota);
         metrics.Server.SetFeatures(configuration.Features);
-        TellVersion(member.Store.Members, metrics);
+        SetVersionMetric(member.Store.Members, metrics);
         PlainHttpMethod answer = PlainHttpBridge.ToMethod(site.AnswerMetricsAsync);
         return _plainServers.ServeAsync(
             configuration.Member.ListenMetricsUrls, _tls.Clients, Task.CompletedTask, answer, null, _stop.Token);
@@ -332,13 +333,13 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             Admission = services.Learner.Admit,
             Hold = services.Arrival.Hold,
             Budget = services.Budget,
-            IsFirstInLine = FirstInLine.Is,
+            HasPriority = PriorityMethods.IsPriority,
             Backpressure = services.Backpressure,
-            Faulted = new CallFaults(log, OnDamage).OnFaulted,
+            Faulted = new CallFaultHandler(log, OnDamage).OnFaulted,
             Observer = new CallObserver(
                 metrics.Requests,
                 replicated.View,
-                services.LeaderStreams,
+                services.RequireLeaderStreams,
                 configuration.Timing.SlowRequest,
                 metrics.Handling,
                 TimeProvider.System,
@@ -348,7 +349,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         return server;
     }
 
-    private void TellServing(NodeUrl url, bool plainToo)
+    private void LogServing(NodeUrl url, bool plainToo)
     {
         string traffic = plainToo ? "grpc+http" : "grpc";
         if (url.IsTls)
@@ -358,7 +359,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     }
 
     // The metric shows only major.minor, and is absent until the cluster has agreed on a version.
-    private static void TellVersion(MemberBook members, NodeMetrics metrics)
+    private static void SetVersionMetric(MembershipStore members, NodeMetrics metrics)
     {
         if (Version.TryParse(members.Version, out Version? version))
             metrics.Server.SetClusterVersion(version.ToString(fieldCount: 2));
@@ -418,7 +419,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         PeerClient Peers,
         JoinedCluster? Joined,
         VersionGuard Guard,
-        PeerHashes Hashes,
+        PeerHashClient Hashes,
         UserLogins Logins,
-        Observation Observation);
+        NodeDiagnostics NodeDiagnostics);
 }

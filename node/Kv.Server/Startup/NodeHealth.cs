@@ -4,14 +4,15 @@ using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Calls;
 using Kv.Server.Http;
-using Kv.Server.Upkeep;
+using Kv.Server.Housekeeping;
 using Kv.Store;
 
 namespace Kv.Server.Startup;
 
 /// <summary>Collects the node state that the HTTP endpoints report.</summary>
 internal sealed class NodeHealth(
-    ulong memberId, string version, StoreParts store, ReplicaView view, LinearizableReads reads, StoreUpkeep upkeep)
+    ulong memberId, string version, StoreParts store, ReplicaView view, LinearizableReads reads,
+    StoreMaintenance upkeep)
     : INodeHealth
 {
     /// <summary>Reported until the cluster has agreed on a version.</summary>

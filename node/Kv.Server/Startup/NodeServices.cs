@@ -8,7 +8,7 @@ using Kv.Server.Membership;
 using Kv.Server.Observers;
 using Kv.Server.Peers;
 using Kv.Server.Tokens;
-using Kv.Server.Upkeep;
+using Kv.Server.Housekeeping;
 using Kv.Store;
 using Kv.Store.Leases;
 using Kv.Store.Watching;
@@ -21,14 +21,14 @@ internal sealed class NodeServices
     private readonly NodeConfiguration _configuration;
     private readonly OpenedMember _member;
     private readonly WatchHub _hub;
-    private readonly Gate _gate;
+    private readonly Authorizer _gate;
     private readonly UserLogins _logins;
     private readonly ResponseHeaders _headers;
     private readonly Proposer _proposer;
-    private readonly LeaseDesk _leases;
+    private readonly LeaseTtlHandler _leases;
     private readonly Reconfiguration _reconfiguration;
     private readonly ProposalObserver _proposals;
-    private readonly Observation _observation;
+    private readonly NodeDiagnostics _observation;
 
     public NodeServices(
         NodeConfiguration configuration,
@@ -37,9 +37,9 @@ internal sealed class NodeServices
         INetwork network,
         PeerClient peers,
         WatchHub hub,
-        LeaseClock clock,
+        LeaseExpiryTracker clock,
         UserLogins logins,
-        Observation observation)
+        NodeDiagnostics observation)
     {
         _configuration = configuration;
         _member = member;
@@ -50,28 +50,28 @@ internal sealed class NodeServices
         RequestIds = new RequestIds(member.MemberId, TimeProvider.System.GetUtcNow());
         _proposer = new Proposer(
             replicated.Inbox, RequestIds, replicated.View, configuration.Limits.RequestBytesMax);
-        Budget = MemoryShares.ToBudget(configuration.Limits, MemoryShares.MemoryBytes);
-        Backpressure = new Backpressure(Writes.Are, () => _proposer.Backlog.IsBusy);
+        Budget = MemoryLimits.ToBudget(configuration.Limits, MemoryLimits.MemoryBytes);
+        Backpressure = new Backpressure(WriteMethods.IsWrite, () => _proposer.Backlog.IsBusy);
         observation.Metrics.Load.ReadFrom(Budget, _proposer);
         _observation = observation;
         _proposals = new ProposalObserver(observation.Metrics.Server.Proposals, observation.Metrics.Requests);
-        Log = new LoggedRequests(_proposer, _proposals);
+        Log = new RequestProposer(_proposer, _proposals);
         Reads = new LinearizableReads(
             replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, observation);
-        Upkeep = new StoreUpkeep(store, member.Lanes.Apply, TimeProvider.System, observation);
+        Upkeep = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, observation);
         Quota = new Quota(store.Backend, store.Alarms, Log, member.MemberId, configuration.Storage.QuotaBytes ?? 0);
-        _gate = new Gate(store.Auth, store, logins.Tokens, configuration.Tls.Client.DemandsCertificates);
+        _gate = new Authorizer(store.Auth, store, logins.Tokens, configuration.Tls.Client.RequiresCertificates);
         _headers = new ResponseHeaders(member.ClusterId, member.MemberId, replicated.View, store.Kv);
-        var leader = new LeaderCalls(
+        var leader = new LeaderForwarder(
             replicated.View, store.Members, peers, TimeProvider.System, configuration.Timing.RequestTimeout);
         // A leadership confirmation is safe for one election timeout. Use half of that to allow for clock drift.
         var proof = new LeadershipProof(replicated.View, TimeProvider.System, configuration.Timing.Election / 2);
-        ProvenLeadership = new ProvenLeadership(replicated.Inbox, proof);
-        _leases = new LeaseDesk(store.Leases, clock, Log, ProvenLeadership, Reads, leader);
+        LeadershipVerifier = new LeadershipVerifier(replicated.Inbox, proof);
+        _leases = new LeaseTtlHandler(store.Leases, clock, Log, LeadershipVerifier, Reads, leader);
         _reconfiguration = new Reconfiguration(
             member.MemberId,
             store.Members,
-            new MembershipChanges(replicated.Inbox, RequestIds),
+            new ConfChangeProposer(replicated.Inbox, RequestIds),
             replicated.Inbox,
             network,
             leader,
@@ -82,16 +82,17 @@ internal sealed class NodeServices
         Learner = new LearnerRule(member.MemberId, store.Members);
         Health = new NodeHealth(
             member.MemberId, configuration.Member.AnnouncedVersion, store, replicated.View, Reads, Upkeep);
-        Arrival = new TokenArrival(
+        Arrival = new TokenApplyWaiter(
             store.Auth, logins.Tokens, replicated.View, TimeProvider.System, configuration.Timing.RequestTimeout);
-        LeaderStreams = new LeaderStreams(replicated.View, TimeProvider.System, configuration.Timing.Election);
+        RequireLeaderStreams =
+            new RequireLeaderStreams(replicated.View, TimeProvider.System, configuration.Timing.Election);
         Leadership = new Leadership(
             replicated.Inbox, replicated.View, TimeProvider.System, configuration.Timing.Election);
     }
 
     public Backpressure Backpressure { get; }
 
-    public LoggedRequests Log { get; }
+    public RequestProposer Log { get; }
 
     public LinearizableReads Reads { get; }
 
@@ -99,19 +100,19 @@ internal sealed class NodeServices
 
     public Leadership Leadership { get; }
 
-    public ProvenLeadership ProvenLeadership { get; }
+    public LeadershipVerifier LeadershipVerifier { get; }
 
-    public LeaderStreams LeaderStreams { get; }
+    public RequireLeaderStreams RequireLeaderStreams { get; }
 
     public LearnerRule Learner { get; }
 
-    public TokenArrival Arrival { get; }
+    public TokenApplyWaiter Arrival { get; }
 
-    public StoreUpkeep Upkeep { get; }
+    public StoreMaintenance Upkeep { get; }
 
     public Quota Quota { get; }
 
-    public LeaseClock Clock { get; }
+    public LeaseExpiryTracker Clock { get; }
 
     public CallBudget Budget { get; }
 
@@ -126,31 +127,31 @@ internal sealed class NodeServices
         StoreParts store = _member.Store;
         AddKv(server);
         var watching = new WatchObserver(_observation.Metrics.Watch, _observation.Metrics.Requests);
-        server.Add(new WatchCalls(_hub, _gate, watching).Bind());
-        server.Add(Lease.BindService(new LeaseCalls(
+        server.Add(new WatchGrpcService(_hub, _gate, watching).Bind());
+        server.Add(Lease.BindService(new LeaseGrpcService(
             store.Leases, Clock, _leases, Log, Quota, Reads, _gate, _headers)));
-        server.Add(Cluster.BindService(new ClusterCalls(
+        server.Add(Cluster.BindService(new ClusterGrpcService(
             store.Members, _reconfiguration, Reads, _gate, _headers, TimeProvider.System)));
-        server.Add(Maintenance.BindService(new MaintenanceCalls(
+        server.Add(Maintenance.BindService(new MaintenanceGrpcService(
             store,
             Upkeep,
             Log,
-            new Downgrades(store.Members, Log, Reads),
+            new DowngradeHandler(store.Members, Log, Reads),
             Leadership,
             Quota,
             _gate,
             _headers,
             _configuration.Member.AnnouncedVersion)));
-        server.Add(Auth.BindService(new AuthCalls(
+        server.Add(Auth.BindService(new AuthGrpcService(
             Log, Reads, store.Auth, _gate, _headers, _logins)));
-        server.Add(V3lockpb.Lock.BindService(new LockCalls(server.Local)));
-        server.Add(V3electionpb.Election.BindService(new ElectionCalls(server.Local)));
-        server.Add(global::Grpc.Health.V1.Health.BindService(new HealthCalls()));
+        server.Add(V3lockpb.Lock.BindService(new LockGrpcService(server.Local)));
+        server.Add(V3electionpb.Election.BindService(new ElectionGrpcService(server.Local)));
+        server.Add(global::Grpc.Health.V1.Health.BindService(new HealthGrpcService()));
     }
 
     private void AddKv(GrpcServer server)
     {
-        var reads = new KvReads(
+        var reads = new KvReadHandler(
             _member.Store.Kv,
             Reads,
             _gate,
@@ -159,13 +160,13 @@ internal sealed class NodeServices
             Learner,
             new ReadObserver(_observation.Metrics, _configuration.Timing.SlowApply, _observation.Log),
             _configuration.Limits.RequestBytesMax);
-        var writes = new KvWrites(
+        var writes = new KvWriteHandler(
             _proposer, _gate, Quota, reads, _configuration.Limits.TxnOperationsMax, _proposals);
         server.AddUnary("/etcdserverpb.KV/Range", reads.RangeAsync);
         server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         server.AddUnary("/etcdserverpb.KV/DeleteRange", writes.DeleteRangeAsync);
         server.AddUnary("/etcdserverpb.KV/Txn", writes.TxnAsync);
-        server.Add(new KvCompactions(Log, Upkeep, _gate, _headers).Bind());
+        server.Add(new KvCompactHandler(Log, Upkeep, _gate, _headers).Bind());
         server.Add(reads.BindRangeStream());
     }
 }

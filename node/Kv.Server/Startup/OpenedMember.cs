@@ -46,7 +46,7 @@ internal sealed class OpenedMember : IDisposable
         JoinedCluster? joined,
         ITokens tokens,
         MemberLanes lanes,
-        Observation observation)
+        NodeDiagnostics observation)
     {
         var logOptions = new LogOptions(Observer: new LogObserver(observation.Metrics.Disk, observation.Log));
         StorageSettings storage = configuration.Storage;
@@ -67,7 +67,7 @@ internal sealed class OpenedMember : IDisposable
             Logging.Log.RepairedMembers(observation.Log, files.PageFile, opened.Repairs);
         if (opened.Contents.TornTail is { } torn)
             Logging.Log.RepairedLog(observation.Log, torn.Place.ToString(), torn.Place.Offset);
-        if (found is not null && configuration.Bootstrap.IsForcedAlone)
+        if (found is not null && configuration.Bootstrap.ForcesNewCluster)
             opened = ForceAlone(opened, backend, configuration, observation);
         return new OpenedMember(files, lanes, opened, OpenStore(configuration, backend, tokens, lanes, observation));
     }
@@ -88,9 +88,9 @@ internal sealed class OpenedMember : IDisposable
     }
 
     private static OpenedLog ForceAlone(
-        OpenedLog opened, Backend backend, NodeConfiguration configuration, Observation observation)
+        OpenedLog opened, Backend backend, NodeConfiguration configuration, NodeDiagnostics observation)
     {
-        var members = new MemberBook(backend);
+        var members = new MembershipStore(backend);
         string[] peerUrls = [.. configuration.Member.AdvertisePeerUrls.Select(url => url.ToString())];
         OpenedLog forced = ForcedCluster.Make(opened, members, peerUrls);
         LogMetadata metadata = opened.Contents.Metadata;
@@ -107,10 +107,10 @@ internal sealed class OpenedMember : IDisposable
         Backend backend,
         ITokens tokens,
         MemberLanes lanes,
-        Observation observation)
+        NodeDiagnostics observation)
     {
         long start = TimeProvider.System.GetTimestamp();
-        var leases = new LeaseBook(backend, MinimalLease(configuration.Timing));
+        var leases = new LeaseStore(backend, MinimalLease(configuration.Timing));
         var compactions = new CompactionOptions
         {
             StepRows = configuration.Compaction.BatchRevisions,
@@ -118,16 +118,16 @@ internal sealed class OpenedMember : IDisposable
                 observation.Metrics.Mvcc.Compaction, backend, TimeProvider.System, observation.Log),
         };
         var kv = MvccStore.Open(backend, leases, lanes.Compaction, compactions);
-        kv.AnswerBytesMax = MemoryShares.AnswerBytesMax;
+        kv.AnswerBytesMax = MemoryLimits.AnswerBytesMax;
         Logging.Log.RestoredStore(observation.Log, kv.CurrentRevision, TimeProvider.System.GetElapsedTime(start));
         Logging.Log.RestoredIndex(observation.Log, backend.ConsistentIndex);
         return new StoreParts(
             backend,
             kv,
             leases,
-            new AlarmBook(backend),
-            new MemberBook(backend),
-            new AuthBook(backend),
+            new AlarmStore(backend),
+            new MembershipStore(backend),
+            new AuthStore(backend),
             tokens);
     }
 

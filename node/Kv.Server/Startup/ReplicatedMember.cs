@@ -4,7 +4,7 @@ using Kv.Server.Configuration;
 using Kv.Server.Logging;
 using Kv.Server.Observers;
 using Kv.Server.Tracing;
-using Kv.Server.Upkeep;
+using Kv.Server.Housekeeping;
 using Kv.Store;
 
 namespace Kv.Server.Startup;
@@ -26,12 +26,12 @@ internal sealed class ReplicatedMember : IDisposable
         NodeConfiguration configuration,
         Action onRemoved,
         Action<string, Exception> onFault,
-        Observation observation)
+        NodeDiagnostics observation)
     {
         _lanes = member.Lanes;
         TimingSettings timing = configuration.Timing;
         Inbox = inbox;
-        _logLane = new LogLane(new TurnWriter(member.Log.Writer, snapshots), Inbox, onFault, new AppendSpans());
+        _logLane = new LogLane(new RaftBatchWriter(member.Log.Writer, snapshots), Inbox, onFault, new AppendSpans());
         var checkpoints = new Checkpoints(
             snapshots,
             member.Store,
@@ -40,7 +40,7 @@ internal sealed class ReplicatedMember : IDisposable
             ToCheckpoints(configuration.Storage),
             new CheckpointObserver(observation, member.MemberId, configuration.Storage.SnapshotEntries));
         checkpoints.StartFrom(member.Log.Contents.From.Index);
-        QuotaWatch = new QuotaWatch(
+        QuotaMonitor = new QuotaMonitor(
             member.Store,
             configuration.Storage.QuotaBytes ?? 0,
             new ApplyObserver(observation.Metrics, member.Store, timing.SlowApply, observation.Log));
@@ -53,14 +53,14 @@ internal sealed class ReplicatedMember : IDisposable
             member.Log.State.Conf,
             checkpoints,
             snapshots,
-            QuotaWatch);
+            QuotaMonitor);
         var ids = new RequestIds(member.MemberId, TimeProvider.System.GetUtcNow());
-        var timed = new HeartbeatTimes(
+        var timed = new HeartbeatMonitor(
             network, timing.Heartbeat, observation.Metrics.Server.Role, TimeProvider.System, observation.Log);
         var replica = new Replica(raft, timed, _logLane, applier, ids, ToReplica(configuration))
         {
             Removed = onRemoved,
-            Contradicted = new ContradictionNotices(observation, TimeProvider.System).OnFound,
+            Contradicted = new ContradictionReporter(observation, TimeProvider.System).OnFound,
             Compacted = index => Log.CompactedRaftLogs(observation.Log, index),
         };
         View = replica.View;
@@ -71,7 +71,7 @@ internal sealed class ReplicatedMember : IDisposable
 
     public ReplicaView View { get; }
 
-    public QuotaWatch QuotaWatch { get; }
+    public QuotaMonitor QuotaMonitor { get; }
 
     public void Start() => _loop.Start();
 

@@ -8,7 +8,7 @@ namespace Kv.Server.Startup;
 /// <summary>Stops a member whose version is older than the cluster version, because it might not understand the log
 /// entries of the other members.</summary>
 /// <param name="announced">The version that this member reports.</param>
-internal sealed class VersionGuard(string announced, MemberBook members, ILogger log)
+internal sealed class VersionGuard(string announced, MembershipStore members, ILogger log)
 {
     /// <summary>Logs the reason and returns true if this member must stop. Call this at startup and whenever the
     /// cluster version changes. Thread-safe.</summary>

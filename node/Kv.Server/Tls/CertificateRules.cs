@@ -27,7 +27,7 @@ internal sealed class CertificateRules(TlsFiles files)
         bool isAllowed = files.AllowedNames.Count == 0
             || files.AllowedNames.Contains(CertificateNames.CommonName(certificate));
         bool isForAllowed = files.AllowedHosts.Count == 0
-            || files.AllowedHosts.Any(host => CertificateNames.AreFor(certificate, host));
+            || files.AllowedHosts.Any(host => CertificateNames.MatchesHost(certificate, host));
         if (!isAllowed || !isForAllowed)
             return "client certificate authentication failed";
 

@@ -8,7 +8,7 @@ namespace Kv.Server.Tls;
 /// <summary>TLS for outgoing connections. The node presents its certificate and verifies the server's host name and CA,
 /// using the system's CAs if none are configured. With auto TLS, every server is trusted, because self-signed
 /// certificates have no common CA.</summary>
-internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsTerms terms)
+internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsPolicy terms)
 {
     private readonly CertificateRules _rules = new(files);
 
@@ -40,11 +40,11 @@ internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsTerms t
     private string? FindFault(
         string host, X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors, TlsSnapshot now)
     {
-        if (files.IsSelfMade)
+        if (files.IsSelfSigned)
             return null;
         if (shown is null || chain is null)
             return "tls: server didn't provide a certificate";
-        if (!CertificateNames.AreFor(shown, host))
+        if (!CertificateNames.MatchesHost(shown, host))
             return $"tls: failed to verify certificate: x509: certificate is not valid for {host}";
         if (now.Authorities is null)
         {

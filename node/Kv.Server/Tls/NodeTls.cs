@@ -20,7 +20,7 @@ internal sealed record NodeTls(IServerTls? Clients, IServerTls? Peers, ClientTls
     {
         TlsSettings settings = configuration.Tls;
         MemberSettings member = configuration.Member;
-        var terms = new TlsTerms(settings);
+        var terms = new TlsPolicy(settings);
         TlsFiles client = Complete(
             settings.Client, "client", member.ListenClientUrls.Concat(member.ListenClientHttpUrls), configuration);
         TlsFiles peer = Complete(settings.Peer, "peer", member.ListenPeerUrls, configuration);
@@ -41,7 +41,7 @@ internal sealed record NodeTls(IServerTls? Clients, IServerTls? Peers, ClientTls
         TlsFiles Complete(
             TlsFiles files, string folder, IEnumerable<NodeUrl> hosts, NodeConfiguration from)
         {
-            if (!files.IsToBeMade)
+            if (!files.NeedsGenerating)
                 return files;
             string path = Path.Combine(from.Storage.DataDirectory, "fixtures", folder);
             return new SelfSignedCertificate(path, time, log).Complete(files, hosts, settings.SelfSignedYears);
@@ -49,7 +49,7 @@ internal sealed record NodeTls(IServerTls? Clients, IServerTls? Peers, ClientTls
     }
 
     private static string Describe(TlsFiles files) =>
-        $"cert = {files.Certificate}, key = {files.Key}, client-cert={files.CallingCertificate}, " +
-        $"client-key={files.CallingKey}, trusted-ca = {files.TrustedAuthorities}, " +
-        $"client-cert-auth = {(files.DemandsCertificates ? "true" : "false")}, crl-file = {files.Revoked}";
+        $"cert = {files.Certificate}, key = {files.Key}, client-cert={files.OutgoingCertificate}, " +
+        $"client-key={files.OutgoingKey}, trusted-ca = {files.TrustedAuthorities}, " +
+        $"client-cert-auth = {(files.RequiresCertificates ? "true" : "false")}, crl-file = {files.Revoked}";
 }

@@ -24,19 +24,19 @@ internal sealed class SelfSignedCertificate(string folder, TimeProvider time, IL
     /// <exception cref="IOException">The files cannot be written, or the existing files are invalid.</exception>
     public TlsFiles Complete(TlsFiles files, IEnumerable<NodeUrl> hosts, long years)
     {
-        if (!File.Exists(_certificatePath) || !File.Exists(_keyPath) || IsOver())
+        if (!File.Exists(_certificatePath) || !File.Exists(_keyPath) || IsExpired())
             Make([.. hosts.Where(url => !url.IsUnix).Select(url => url.Host)], years);
         return files with
         {
             Certificate = _certificatePath,
             Key = _keyPath,
-            CallingCertificate = _certificatePath,
-            CallingKey = _keyPath,
-            IsSelfMade = true,
+            OutgoingCertificate = _certificatePath,
+            OutgoingKey = _keyPath,
+            IsSelfSigned = true,
         };
     }
 
-    private bool IsOver() =>
+    private bool IsExpired() =>
         TlsIdentity.Read(_certificatePath, _keyPath, File.ReadAllBytes).Certificate.NotAfter <= time.GetLocalNow();
 
     private void Make(IReadOnlyList<string> hosts, long years)

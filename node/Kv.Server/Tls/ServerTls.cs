@@ -10,7 +10,7 @@ namespace Kv.Server.Tls;
 
 /// <summary>TLS for incoming connections, from either clients or peers.</summary>
 internal sealed class ServerTls(
-    TlsFiles files, TlsMaterial material, TlsTerms terms, ILogger log, Action<ILogger, TlsRejection> reject)
+    TlsFiles files, TlsMaterial material, TlsPolicy terms, ILogger log, Action<ILogger, TlsRejection> reject)
     : IServerTls
 {
     private readonly List<SslApplicationProtocol> _protocols = [.. GrpcServer.TlsProtocols];
@@ -53,11 +53,11 @@ internal sealed class ServerTls(
         options.AllowTlsResume = false; // resumption would skip the revocation check
         options.CertificateChainPolicy = now.Authorities?.NewPolicy();
         options.RemoteCertificateValidationCallback = (_, shown, chain, _) =>
-            IsWelcome(shown as X509Certificate2, chain, now);
+            IsAccepted(shown as X509Certificate2, chain, now);
         return options;
     }
 
-    private bool IsWelcome(X509Certificate2? shown, X509Chain? chain, TlsSnapshot now) =>
+    private bool IsAccepted(X509Certificate2? shown, X509Chain? chain, TlsSnapshot now) =>
         FindFault(shown, chain, now) is { } fault ? throw new CertificateRefusedException(fault, shown) : true;
 
     private string? FindFault(X509Certificate2? shown, X509Chain? chain, TlsSnapshot now) =>

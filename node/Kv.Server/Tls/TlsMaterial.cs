@@ -9,7 +9,7 @@ namespace Kv.Server.Tls;
 internal sealed class TlsMaterial
 {
     // Long enough that a burst of handshakes causes few file reads, and short enough that rotation seems immediate.
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ReloadInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -25,8 +25,8 @@ internal sealed class TlsMaterial
         _time = time;
         _log = log;
         _serving = Open([files.Certificate, files.Key], TlsIdentity.Parse);
-        _calling = Open([files.CallingCertificate, files.CallingKey], TlsIdentity.Parse);
-        _authorities = Open([files.TrustedAuthorities], AuthorityFile.Parse);
+        _calling = Open([files.OutgoingCertificate, files.OutgoingKey], TlsIdentity.Parse);
+        _authorities = Open([files.TrustedAuthorities], CaFile.Parse);
         _revoked = Open([files.Revoked], RevokedCertificates.Parse);
         _lookedAt = time.GetTimestamp();
     }
@@ -37,7 +37,7 @@ internal sealed class TlsMaterial
     /// <summary>Returns the most recent valid contents of the files.</summary>
     public TlsSnapshot Current()
     {
-        LookForChanges();
+        ReloadIfChanged();
         return new TlsSnapshot(
             _serving?.Value, (_calling ?? _serving)?.Value, _authorities?.Value, _revoked?.Value);
     }
@@ -52,10 +52,10 @@ internal sealed class TlsMaterial
         return files;
     }
 
-    private void LookForChanges()
+    private void ReloadIfChanged()
     {
         // Only one thread checks the files. Other threads do not wait for it and may use the previous contents.
-        if (_time.GetElapsedTime(Volatile.Read(ref _lookedAt)) < LookInterval || !_looking.TryEnter())
+        if (_time.GetElapsedTime(Volatile.Read(ref _lookedAt)) < ReloadInterval || !_looking.TryEnter())
             return;
         try
         {

@@ -8,7 +8,7 @@ internal interface IUserTokens : ITokens
 {
     /// <summary>Finds the token's user. Returns false if the token is invalid or expired. Thread-safe, and does not
     /// allocate for a token that was seen before.</summary>
-    bool TryFind(string token, AuthBook auth, out Caller caller);
+    bool TryFind(string token, AuthStore auth, out Caller caller);
 
     /// <summary>The log index that this member must have applied to recognize the token, or 0 if there is none.
     /// </summary>

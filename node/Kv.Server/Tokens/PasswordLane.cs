@@ -41,14 +41,14 @@ internal sealed class PasswordLane : IDisposable
     public Task<string> HashAsync(string password, CancellationToken cancelled)
     {
         if (Encoding.UTF8.GetByteCount(password) > PasswordBytesMax)
-            throw Refusal.ToException(KvError.PasswordTooLong);
+            throw GrpcErrors.ToException(KvError.PasswordTooLong);
         return Enqueue(
             () => Convert.ToBase64String(Encoding.ASCII.GetBytes(Hashing.HashPassword(password, _cost))), cancelled);
     }
 
     /// <summary>Whether the password matches the hash. Pass a null hash for an unknown user: the check takes just as
     /// long, so timing does not reveal which users exist.</summary>
-    public Task<bool> IsRightAsync(string password, string? hash, CancellationToken cancelled) =>
+    public Task<bool> VerifyPasswordAsync(string password, string? hash, CancellationToken cancelled) =>
         Enqueue(() => Verify(password, hash ?? _nobodys) && hash is not null, cancelled);
 
     /// <summary>Lets the threads exit after they finish the queued work.</summary>
@@ -76,7 +76,7 @@ internal sealed class PasswordLane : IDisposable
         var done = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         var item = new Work(() => Finish(done, work, cancelled));
         bool hasRoom = !_waiting.IsAddingCompleted && _waiting.TryAdd(item);
-        return hasRoom ? done.Task : throw Refusal.ToException(KvError.TooManyRequests);
+        return hasRoom ? done.Task : throw GrpcErrors.ToException(KvError.TooManyRequests);
     }
 
     // Skips the work if the caller has cancelled.
@@ -90,7 +90,7 @@ internal sealed class PasswordLane : IDisposable
 
     private void Run()
     {
-        ThreadPriorities.GiveWay();
+        ThreadPriorities.LowerPriority();
         foreach (Work next in _waiting.GetConsumingEnumerable())
             next.Run();
     }

@@ -19,7 +19,7 @@ internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider t
     private const int KnownMax = 4096;
 
     // This allows for long user names. etcd's clients do not accept headers of this size anyway.
-    private const int TokenLettersMax = 16 * 1024;
+    private const int TokenLengthMax = 16 * 1024;
 
     private const int Parts = 3;
 
@@ -31,7 +31,7 @@ internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider t
     /// <summary>The number of cached tokens.</summary>
     public int KnownCount => _known.Count;
 
-    public bool TryFind(string token, AuthBook auth, out Caller caller)
+    public bool TryFind(string token, AuthStore auth, out Caller caller)
     {
         caller = default;
         bool isNew = !_known.TryGetValue(token, out TokenClaims? claims);
@@ -50,7 +50,7 @@ internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider t
     public string Sign(string userName, ulong authRevision)
     {
         if (!key.CanSign)
-            throw Refusal.ToException(KvError.TokenVerifyOnly);
+            throw GrpcErrors.ToException(KvError.TokenVerifyOnly);
         long end = (time.GetUtcNow() + lifetime).ToUnixTimeSeconds();
         string text = new TokenClaims(userName, authRevision, NotBefore: 0, end).ToText(key.Algorithm);
         return $"{text}.{Base64Url.EncodeToString(key.Sign(Encoding.ASCII.GetBytes(text)))}";
@@ -72,7 +72,7 @@ internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider t
     // trusted, especially its "alg" header.
     private TokenClaims? Verify(string token)
     {
-        if (token.Length > TokenLettersMax || token.AsSpan().ContainsAnyExcept(Letters))
+        if (token.Length > TokenLengthMax || token.AsSpan().ContainsAnyExcept(Letters))
             return null;
         string[] parts = token.Split('.');
         if (parts.Length != Parts)

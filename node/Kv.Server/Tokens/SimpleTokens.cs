@@ -40,7 +40,7 @@ internal sealed class SimpleTokens(TimeProvider time, TimeSpan lifetime) : IUser
         _holders[token] = new Holder(userName, time.GetTimestamp());
     }
 
-    public bool TryFind(string token, AuthBook auth, out Caller caller)
+    public bool TryFind(string token, AuthStore auth, out Caller caller)
     {
         caller = default;
         ulong revision = auth.Revision; // read first, so that a concurrent change is detected

@@ -6,19 +6,19 @@ namespace Kv.Server.Tracing;
 
 /// <summary>Creates an <c>append</c> span, tagged with the index range, for each batch written to the WAL. Each span
 /// starts a new trace, because etcd's peer protocol cannot carry trace context. Used only by the log lane.</summary>
-internal sealed class AppendSpans : ITurnObserver
+internal sealed class AppendSpans : IRaftBatchObserver
 {
     private const string Name = "append";
 
     private Activity? _span;
 
-    public void OnWriting(IReadOnlyList<Turn> batch)
+    public void OnWriting(IReadOnlyList<RaftBatch> batch)
     {
-        if (Spans.AreWanted && batch.Any(turn => turn.Output.Entries.Count > 0))
+        if (Spans.IsEnabled && batch.Any(turn => turn.Output.Entries.Count > 0))
             _span = Spans.Source.StartActivity(Name);
     }
 
-    public void OnWritten(IReadOnlyList<Turn> batch)
+    public void OnWritten(IReadOnlyList<RaftBatch> batch)
     {
         if (_span is not { } span)
             return;

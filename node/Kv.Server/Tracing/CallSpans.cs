@@ -15,7 +15,7 @@ internal static class CallSpans
     private const string StateHeader = "tracestate";
 
     // The tracestate length that every vendor must propagate (W3C Trace Context §3.3.1.5). Longer values are ignored.
-    private const int StateLettersMax = 512;
+    private const int StateLengthMax = 512;
 
     public static Activity? Begin(GrpcCall call)
     {
@@ -28,7 +28,7 @@ internal static class CallSpans
         span.SetTag("rpc.system", "grpc");
         span.SetTag("rpc.service", call.Called.Service);
         span.SetTag("rpc.method", call.Called.Name);
-        TellPeer(span, call.Peer);
+        SetPeerTags(span, call.Peer);
         return span;
     }
 
@@ -50,13 +50,13 @@ internal static class CallSpans
         if (!call.TryGetHeader(ParentHeader, out StringValues given) || given.Count != 1)
             return false;
         string? state = call.TryGetHeader(StateHeader, out StringValues states) ? states.ToString() : null;
-        if (state?.Length > StateLettersMax)
+        if (state?.Length > StateLengthMax)
             state = null;
         return ActivityContext.TryParse(given[0], state, isRemote: true, out parent);
     }
 
     /// <param name="peer"><c>ipv4:127.0.0.1:4711</c>, <c>ipv6:[::1]:4711</c> or <c>unix:PATH</c>.</param>
-    private static void TellPeer(Activity span, string peer)
+    private static void SetPeerTags(Activity span, string peer)
     {
         int kind = peer.IndexOf(':', StringComparison.Ordinal);
         int port = peer.LastIndexOf(':');

@@ -13,10 +13,10 @@ internal static class Spans
 
     public static ActivitySource Source { get; } = new(SourceName, ProductText.ServerVersion);
 
-    public static bool AreWanted => Source.HasListeners();
+    public static bool IsEnabled => Source.HasListeners();
 
     /// <summary>Starts a child span of the current call, if that call is sampled.</summary>
-    public static Activity? BeginChild(string name) => AreWanted && Activity.Current is { IsAllDataRequested: true }
+    public static Activity? BeginChild(string name) => IsEnabled && Activity.Current is { IsAllDataRequested: true }
         ? Source.StartActivity(name)
         : null;
 }

@@ -25,7 +25,7 @@ internal sealed class LogCollector(LogSnapshot? from)
     /// <summary>The index of the last entry, or of the last snapshot if that is higher.</summary>
     public ulong LastIndex { get; private set; } = from?.Index ?? 0;
 
-    public void Add(in Frame frame, LogPlace place)
+    public void Add(in Frame frame, LogPosition place)
     {
         bool isRight = frame.Type switch
         {
@@ -44,7 +44,7 @@ internal sealed class LogCollector(LogSnapshot? from)
 
     /// <summary>Returns the contents, including the collected entries. <paramref name="place"/> is the end of the WAL.
     /// </summary>
-    public LogContents Finish(ulong firstIndex, LogPlace place, LogTornTail? tornTail)
+    public LogContents Finish(ulong firstIndex, LogPosition place, LogTornTail? tornTail)
     {
         LogSnapshot wanted = from!.Value;
         if (_isTailReplaced)
@@ -61,7 +61,7 @@ internal sealed class LogCollector(LogSnapshot? from)
 
     private List<LogSnapshot> Committed() => [.. _snapshots.Where(snapshot => snapshot.Index <= State.Commit)];
 
-    private void CheckCompleteness(LogSnapshot wanted, LogPlace place)
+    private void CheckCompleteness(LogSnapshot wanted, LogPosition place)
     {
         if (!_hasFrom)
         {
@@ -92,7 +92,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         }
     }
 
-    private bool TryAddMetadata(ReadOnlySpan<byte> content, LogPlace place)
+    private bool TryAddMetadata(ReadOnlySpan<byte> content, LogPosition place)
     {
         if (!RecordContent.TryReadMetadata(content, out LogMetadata metadata))
             return false;
@@ -109,7 +109,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         return true;
     }
 
-    private bool TryAddEntry(ReadOnlySpan<byte> content, LogPlace place)
+    private bool TryAddEntry(ReadOnlySpan<byte> content, LogPosition place)
     {
         if (!RecordContent.TryReadEntry(content, out LogEntry entry, out ReadOnlySpan<byte> data))
             return false;
@@ -165,7 +165,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         return true;
     }
 
-    private bool TryAddSnapshot(ReadOnlySpan<byte> content, LogPlace place)
+    private bool TryAddSnapshot(ReadOnlySpan<byte> content, LogPosition place)
     {
         if (!RecordContent.TryReadSnapshot(content, out LogSnapshot snapshot))
             return false;

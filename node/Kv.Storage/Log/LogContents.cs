@@ -37,4 +37,4 @@ public sealed record LogSummary(
 
 /// <summary>A torn write at the end of a WAL. <paramref name="Backup"/> is the path of the copy made before the segment
 /// was truncated, or null if none was made.</summary>
-public sealed record LogTornTail(LogPlace Place, long Bytes, string? Backup);
+public sealed record LogTornTail(LogPosition Place, long Bytes, string? Backup);

@@ -7,7 +7,7 @@ internal static class LogRecovery
     private const int ChunkBytes = 1 << 20;
 
     /// <summary>Truncates a torn last write. Returns the path of the backup copy, if one was made.</summary>
-    public static string? MakeSound(IDisk disk, string directory, IFile last, LogEnd end, long segmentBytes)
+    public static string? RepairTail(IDisk disk, string directory, IFile last, LogEnd end, long segmentBytes)
     {
         string? backup = null;
         if (end.TornBytes > 0)

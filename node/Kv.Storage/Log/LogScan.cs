@@ -5,7 +5,7 @@ namespace Kv.Storage.Log;
 /// <param name="Checksum">The running checksum at that position.</param>
 /// <param name="SyncedTo">Data after this offset in the last segment may not be on disk yet.</param>
 /// <param name="TornBytes">The size of the torn write that follows; 0 if there is none.</param>
-internal readonly record struct LogEnd(LogPlace Place, uint Checksum, long SyncedTo, long TornBytes);
+internal readonly record struct LogEnd(LogPosition Place, uint Checksum, long SyncedTo, long TornBytes);
 
 /// <summary>Reads all records of the segments and verifies that each continues the previous one. Throws
 /// <see cref="CorruptDataException"/> at the first error, except for a torn write at the end of the last segment.
@@ -30,7 +30,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
         while (true)
         {
             SegmentItem item = reader.Read(out Frame frame);
-            var place = new LogPlace(file.Path, reader.Offset);
+            var place = new LogPosition(file.Path, reader.Offset);
             string? fault = item switch
             {
                 SegmentItem.Record => FindFault(frame, place, isFirst),
@@ -58,7 +58,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
         }
     }
 
-    private string? FindFault(in Frame frame, LogPlace place, bool isFirst)
+    private string? FindFault(in Frame frame, LogPosition place, bool isFirst)
     {
         bool isSeed = frame.Type == RecordType.Checksum;
         if (place.Offset == 0)
@@ -82,7 +82,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             : $"checksum mismatch: stored {frame.Checksum:x8}, computed {computed:x8}";
     }
 
-    private static void ThrowHeadless(LogPlace place, SegmentItem item)
+    private static void ThrowHeadless(LogPosition place, SegmentItem item)
     {
         bool isEmpty = item is SegmentItem.EndOfFile or SegmentItem.Zero;
         CorruptDataException.Throw(
@@ -92,7 +92,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             + LogRemedy.Replace);
     }
 
-    private void ThrowDamaged(LogPlace place, string fault, Tail tail, bool isLast)
+    private void ThrowDamaged(LogPosition place, string fault, Tail tail, bool isLast)
     {
         string after = tail.RecordsAfter == 0
             ? ""

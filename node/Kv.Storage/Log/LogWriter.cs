@@ -48,7 +48,7 @@ public sealed class LogWriter : IDisposable
             writer._records.AddChecksum();
             writer._records.AddMetadata(metadata);
             writer._records.AddSnapshot(default);
-            LogBirth.Create(disk, directory, segments, writer._records.Written, options.SegmentBytes);
+            LogCreation.Create(disk, directory, segments, writer._records.Written, options.SegmentBytes);
             writer._position = writer._records.Count;
             writer._records.Clear();
             segments.TryReserve();
@@ -79,7 +79,7 @@ public sealed class LogWriter : IDisposable
             LogEnd end = new LogScan(files, collector).Run();
             LogTornTail? torn = end.TornBytes > 0 ? new LogTornTail(end.Place, end.TornBytes, Backup: null) : null;
             LogContents contents = collector.Finish(names[0].FirstIndex, end.Place, torn);
-            string? backup = LogRecovery.MakeSound(disk, directory, files[^1], end, options.SegmentBytes);
+            string? backup = LogRecovery.RepairTail(disk, directory, files[^1], end, options.SegmentBytes);
 
             writer = new LogWriter(segments, contents.Metadata, options)
             {

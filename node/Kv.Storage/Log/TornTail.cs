@@ -52,7 +52,7 @@ internal static class TornTail
 
         byte[] rest = new byte[Math.Min(dataEnd + ZerosMax, file.Length) - from];
         file.Read(from, rest);
-        Tail found = LookPast(rest, from, evidence, lastIndex) with { DataEnd = dataEnd };
+        Tail found = ScanAfterHole(rest, from, evidence, lastIndex) with { DataEnd = dataEnd };
         if (found.Kind == TailKind.LostMiddle)
             return found;
         bool isTorn = LooksTorn(rest, from, file.Length);
@@ -76,7 +76,7 @@ internal static class TornTail
     }
 
     /// <summary>Scans for records after the hole, skipping any further holes.</summary>
-    private static Tail LookPast(ReadOnlySpan<byte> rest, long from, SyncEvidence evidence, ulong lastIndex)
+    private static Tail ScanAfterHole(ReadOnlySpan<byte> rest, long from, SyncEvidence evidence, ulong lastIndex)
     {
         int records = 0;
         ulong lastAfter = 0;

@@ -38,7 +38,7 @@ public readonly struct Bucket
 
     /// <summary>Gets a value, optimized for ascending lookups: the key directly after the previous one is found without
     /// a search.</summary>
-    public bool TryGet(scoped ReadOnlySpan<byte> key, ref BucketFinger finger, out ReadOnlySpan<byte> value)
+    public bool TryGet(scoped ReadOnlySpan<byte> key, ref BucketSeekHint finger, out ReadOnlySpan<byte> value)
     {
         if (!finger.TryStepTo(key))
         {
@@ -50,7 +50,7 @@ public readonly struct Bucket
                 return false;
             }
 
-            finger = new BucketFinger(leaf, index);
+            finger = new BucketSeekHint(leaf, index);
         }
 
         value = finger.Value;

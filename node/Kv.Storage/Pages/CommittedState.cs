@@ -35,7 +35,7 @@ internal sealed unsafe class CommittedState
     public string Path => _path;
 
     /// <summary>The page runs that no later state references. Only the writer accesses this list.</summary>
-    public List<FreedRun> LastSeenHere { get; } = [];
+    public List<FreedRun> PendingFree { get; } = [];
 
     /// <summary>The number of pins, including the writer's.</summary>
     public int Pins => Volatile.Read(ref _pins);
@@ -112,5 +112,5 @@ internal sealed unsafe class CommittedState
 }
 
 /// <summary>Consecutive pages that become free when no reader can see them. They are visible from transaction
-/// <paramref name="BornIn"/> up to the state that lists the run.</summary>
-internal readonly record struct FreedRun(PageId Start, int Count, ulong BornIn);
+/// <paramref name="AllocatedIn"/> up to the state that lists the run.</summary>
+internal readonly record struct FreedRun(PageId Start, int Count, ulong AllocatedIn);

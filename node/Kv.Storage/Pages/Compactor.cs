@@ -67,7 +67,7 @@ internal sealed class Compactor(PageFile file)
     private void ChooseRound()
     {
         ulong wanted = WantedEnd();
-        Free.Unbar();
+        Free.ClearExcludedRange();
         if (HighWater <= wanted || _rounds == RoundsMax || _fruitlessRounds > FruitlessRoundsMax)
         {
             _phase = Phase.Finishing;
@@ -77,7 +77,7 @@ internal sealed class Compactor(PageFile file)
         bool isCleared = _zone.Goal == CompactionGoal.ClearStretch;
         if (!isCleared && _longestStuck > 0 && TryChooseStretch(wanted, out var stretch))
         {
-            Free.Bar(stretch.From, stretch.To);
+            Free.ExcludeRange(stretch.From, stretch.To);
             StartRound(stretch);
         }
         else

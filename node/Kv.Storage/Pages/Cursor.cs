@@ -20,18 +20,18 @@ public unsafe struct Cursor
         _depth = -1;
     }
 
-    public readonly ReadOnlySpan<byte> Key => Standing().LeafKey(_index);
+    public readonly ReadOnlySpan<byte> Key => CurrentLeaf().LeafKey(_index);
 
     /// <summary>The current value. For a nested bucket, this is its header and any inline contents.</summary>
-    public readonly ReadOnlySpan<byte> Value => Standing().LeafValue(_index);
+    public readonly ReadOnlySpan<byte> Value => CurrentLeaf().LeafValue(_index);
 
     /// <summary>Whether the current key names a nested bucket.</summary>
-    public readonly bool IsBucket => Standing().IsBucket(_index);
+    public readonly bool IsBucket => CurrentLeaf().IsBucket(_index);
 
     /// <summary>Opens the nested bucket at the current key.</summary>
     public readonly Bucket OpenBucket()
     {
-        var leaf = Standing();
+        var leaf = CurrentLeaf();
         Invariant.Require(leaf.IsBucket(_index));
         return _bucket.Open(leaf, _index);
     }
@@ -140,7 +140,7 @@ public unsafe struct Cursor
         return _bucket.State.GetPage(branch.Child(index));
     }
 
-    private readonly Page Standing()
+    private readonly Page CurrentLeaf()
     {
         Invariant.Require(_depth >= 0);
         return _leaf;

@@ -45,7 +45,7 @@ internal sealed class FreePages
         ulong hint = ulong.MaxValue;
         while (NextRun(at, count, out ulong runStart, out int length))
         {
-            if (IsBarred(ref runStart, ref length, out at))
+            if (IsExcluded(ref runStart, ref length, out at))
                 continue;
 
             if (length >= count)
@@ -72,14 +72,14 @@ internal sealed class FreePages
 
     /// <summary>Excludes pages <paramref name="from"/> to <paramref name="to"/> from allocation, so that they can
     /// become one free run.</summary>
-    public void Bar(ulong from, ulong to)
+    public void ExcludeRange(ulong from, ulong to)
     {
-        Unbar();
+        ClearExcludedRange();
         _barredFrom = from;
         _barredTo = to;
     }
 
-    public void Unbar()
+    public void ClearExcludedRange()
     {
         if (_barredTo > _barredFrom)
         {
@@ -158,7 +158,7 @@ internal sealed class FreePages
     }
 
     // Trims a run at the excluded range, and returns true if nothing remains. The search continues at `next`.
-    private bool IsBarred(ref ulong start, ref int length, out ulong next)
+    private bool IsExcluded(ref ulong start, ref int length, out ulong next)
     {
         ulong end = start + (ulong)length;
         next = end;

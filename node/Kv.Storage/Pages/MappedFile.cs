@@ -39,7 +39,7 @@ internal sealed class MappedFile : IDisposable
 
     /// <summary>Rewrites and syncs a page to make sure that it is on disk. An fsync alone is not enough, because the
     /// kernel marks pages clean after a failed fsync.</summary>
-    public void Secure(int page, int pageSize)
+    public void RewriteAndSync(int page, int pageSize)
     {
         byte[] bytes = new byte[pageSize];
         long offset = (long)page * pageSize;

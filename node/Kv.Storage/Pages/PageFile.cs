@@ -70,7 +70,7 @@ public sealed class PageFile : IDisposable
             {
                 // The newest meta page may be only in the page cache, if the last process exited before its fsync
                 // succeeded. Persist it now, because the previous commit's pages are about to be treated as free.
-                opened._file.Secure(opened._newestSlot, opened._current.Meta.PageSize);
+                opened._file.RewriteAndSync(opened._newestSlot, opened._current.Meta.PageSize);
                 opened.FindFreePages();
             }
 

@@ -13,12 +13,12 @@ namespace Kv.Storage.Pages;
 internal sealed class PagePool
 {
     private readonly FreePages _free = new();
-    private readonly PageBirths _births;
+    private readonly PageAllocationTracker _births;
     private readonly List<CommittedState> _states;
 
     public PagePool(CommittedState first)
     {
-        _births = new PageBirths(first.Id);
+        _births = new PageAllocationTracker(first.Id);
         _states = [first];
     }
 
@@ -38,7 +38,7 @@ internal sealed class PagePool
         return true;
     }
 
-    public void NoteBirth(PageId start, ulong transaction) => _births.Set(start, transaction);
+    public void RecordAllocation(PageId start, ulong transaction) => _births.Set(start, transaction);
 
     public FreedRun ToFreedRun(PageId start, int count) => new(start, count, _births.Get(start));
 
@@ -46,7 +46,7 @@ internal sealed class PagePool
     /// meta page from two commits ago, so the writer unpins that state.</summary>
     public void Publish(CommittedState next, IReadOnlyList<FreedRun> freed)
     {
-        _states[^1].LastSeenHere.AddRange(freed);
+        _states[^1].PendingFree.AddRange(freed);
         for (int index = 0; index < freed.Count; index++)
             WaitingCount += freed[index].Count;
         _states.Add(next);
@@ -66,10 +66,10 @@ internal sealed class PagePool
                 continue;
 
             var older = index > 0 ? _states[index - 1] : null;
-            foreach (var run in state.LastSeenHere)
+            foreach (var run in state.PendingFree)
             {
-                if (older is not null && run.BornIn <= older.Id)
-                    older.LastSeenHere.Add(run);
+                if (older is not null && run.AllocatedIn <= older.Id)
+                    older.PendingFree.Add(run);
                 else
                     _free.Add(run.Start, run.Count);
             }

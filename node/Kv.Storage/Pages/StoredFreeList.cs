@@ -84,7 +84,7 @@ internal static unsafe class StoredFreeList
                 yield return start.Value + (ulong)page;
         }
 
-        foreach (var run in pool.States.SelectMany(state => state.LastSeenHere).Concat(transaction.Freed))
+        foreach (var run in pool.States.SelectMany(state => state.PendingFree).Concat(transaction.Freed))
         {
             for (int page = 0; page < run.Count; page++)
                 yield return run.Start.Value + (ulong)page;

@@ -79,7 +79,7 @@ internal sealed class Verifier
 
         foreach ((var start, int count) in _file.Pool.Free.Runs())
             MarkFree(start, count);
-        foreach (var run in _file.Pool.States.SelectMany(state => state.LastSeenHere))
+        foreach (var run in _file.Pool.States.SelectMany(state => state.PendingFree))
             MarkFree(run.Start, run.Count);
     }
 

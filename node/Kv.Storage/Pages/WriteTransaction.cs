@@ -94,7 +94,7 @@ public sealed class WriteTransaction : IDisposable
 
         start = new PageId(HighWater);
         HighWater += (ulong)count;
-        _file.Pool.NoteBirth(start, Id);
+        _file.Pool.RecordAllocation(start, Id);
         return start;
     }
 

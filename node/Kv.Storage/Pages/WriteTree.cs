@@ -10,7 +10,7 @@ internal sealed unsafe class WriteTree
     private readonly WriteTransaction _transaction;
     private readonly BucketHeader _header;
     private Node? _root; // null while nothing has changed
-    private Finger _finger;
+    private LeafHint _finger;
 
     public WriteTree(WriteTransaction transaction, BucketHeader header)
     {
@@ -90,7 +90,7 @@ internal sealed unsafe class WriteTree
             return _finger.Leaf!;
 
         var node = Root();
-        var finger = default(Finger);
+        var finger = default(LeafHint);
         for (int depth = 0; !node.IsLeaf; depth++)
         {
             if (depth == DepthMax)

@@ -66,14 +66,14 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
         else if (request.Alarm is { } alarm)
             error = _cluster.ApplyAlarm(alarm, out answer);
         else if (!_cluster.TryApply(index, request, out error))
-            error = ApplyAuth(new EntryPlace(clusterId, index), request, out answer);
+            error = ApplyAuth(new GlobalEntryId(clusterId, index), request, out answer);
 
         reply?.Message = answer;
         return error;
     }
 
     // Read-only requests, such as auth_user_get, need no action here.
-    private KvError ApplyAuth(in EntryPlace place, InternalRaftRequest request, out IMessage? answer) =>
+    private KvError ApplyAuth(in GlobalEntryId place, InternalRaftRequest request, out IMessage? answer) =>
         _auth.TryApply(place, request, out KvError error, out answer) ? error : KvError.None;
 
     private KvError Grant(LeaseGrantRequest request, out IMessage? answer)

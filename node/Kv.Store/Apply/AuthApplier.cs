@@ -5,10 +5,10 @@ using Google.Protobuf;
 namespace Kv.Store;
 
 /// <summary>Applies the requests that change users, roles and tokens.</summary>
-internal sealed class AuthApplier(AuthBook auth, ITokens tokens)
+internal sealed class AuthApplier(AuthStore auth, ITokens tokens)
 {
     /// <summary>Returns false if the request is not an auth change.</summary>
-    public bool TryApply(in EntryPlace place, InternalRaftRequest request, out KvError error, out IMessage? answer)
+    public bool TryApply(in GlobalEntryId place, InternalRaftRequest request, out KvError error, out IMessage? answer)
     {
         answer = null;
         error = KvError.None;
@@ -23,7 +23,7 @@ internal sealed class AuthApplier(AuthBook auth, ITokens tokens)
         return true;
     }
 
-    private bool TryApplyUser(in EntryPlace place, InternalRaftRequest request, ref KvError error)
+    private bool TryApplyUser(in GlobalEntryId place, InternalRaftRequest request, ref KvError error)
     {
         if (request.AuthUserAdd is { } add)
             error = AddUser(place, add);
@@ -56,7 +56,7 @@ internal sealed class AuthApplier(AuthBook auth, ITokens tokens)
     }
 
     // For a user without a password, ignore the password fields, which a client may have set anyway.
-    private KvError AddUser(in EntryPlace place, AuthUserAddRequest request)
+    private KvError AddUser(in GlobalEntryId place, AuthUserAddRequest request)
     {
         if (request.Options is { NoPassword: true })
             return auth.AddUser(request.Name, passwordHash: default, request.Options);
@@ -65,7 +65,7 @@ internal sealed class AuthApplier(AuthBook auth, ITokens tokens)
             : KvError.PasswordGivenForNoPasswordUser;
     }
 
-    private KvError ChangePassword(in EntryPlace place, AuthUserChangePasswordRequest request) =>
+    private KvError ChangePassword(in GlobalEntryId place, AuthUserChangePasswordRequest request) =>
         LoggedPassword.TryGetHash(request.HashedPassword, request.Password, place, out byte[] hash)
             ? auth.ChangePassword(request.Name, hash)
             : KvError.PasswordGivenForNoPasswordUser;

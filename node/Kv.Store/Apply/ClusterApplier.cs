@@ -5,7 +5,7 @@ using Kv.Storage;
 namespace Kv.Store;
 
 /// <summary>Applies cluster-level requests: alarms, versions and member attributes.</summary>
-internal sealed class ClusterApplier(MemberBook members, AlarmBook alarms)
+internal sealed class ClusterApplier(MembershipStore members, AlarmStore alarms)
 {
     /// <summary>Returns false if the request is of a type that this method does not handle.</summary>
     public bool TryApply(ulong index, InternalRaftRequest request, out KvError error)

@@ -17,7 +17,7 @@ internal static class LoggedPassword
 
     /// <summary>Gets the hash to store for a user. Returns false if the logged hash is not valid base64.</summary>
     public static bool TryGetHash(
-        string hashed, string password, in EntryPlace place, out byte[] hash)
+        string hashed, string password, in GlobalEntryId place, out byte[] hash)
     {
         if (hashed.Length == 0 && password.Length > 0)
         {
@@ -33,7 +33,7 @@ internal static class LoggedPassword
 
     // A salt must be unique but need not be secret. Deriving it from the cluster ID and index makes all members store
     // the same hash.
-    private static string Salt(in EntryPlace place)
+    private static string Salt(in GlobalEntryId place)
     {
         Span<byte> entry = stackalloc byte[2 * sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(entry, place.ClusterId);

@@ -7,10 +7,10 @@ namespace Kv.Store;
 public sealed record StoreParts(
     Backend Backend,
     MvccStore Kv,
-    LeaseBook Leases,
-    AlarmBook Alarms,
-    MemberBook Members,
-    AuthBook Auth,
+    LeaseStore Leases,
+    AlarmStore Alarms,
+    MembershipStore Members,
+    AuthStore Auth,
     ITokens Tokens)
 {
     /// <summary>Replaces the store's contents with the database file at <paramref name="path"/> while reads continue.

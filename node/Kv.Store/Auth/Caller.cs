@@ -18,5 +18,5 @@ public readonly record struct Caller
     public ulong AuthRevision { get; }
 
     /// <summary>Whether there is neither token nor certificate.</summary>
-    public bool IsNobody => AuthRevision == 0;
+    public bool IsAnonymous => AuthRevision == 0;
 }

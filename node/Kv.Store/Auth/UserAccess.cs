@@ -21,7 +21,7 @@ internal sealed class UserAccess
 
     public static UserAccess Of(User user, IReadOnlyDictionary<string, Role> roles)
     {
-        if (user.Roles.Contains(AuthBook.Root))
+        if (user.Roles.Contains(AuthStore.Root))
             return new UserAccess(isRoot: true, None._permissions);
         IEnumerable<Role> held = user.Roles.Where(roles.ContainsKey).Select(name => roles[name]);
         return new UserAccess(isRoot: false, new AuthPermissions(held));

@@ -207,7 +207,7 @@ public sealed class Backend : IBucketReader, IDisposable
 
         _isDisposed = true;
         PageFile pages = File.Pages;
-        _view.Pages.LetGo();
+        _view.Pages.RemoveReference();
         pages.Dispose();
     }
 
@@ -218,8 +218,8 @@ public sealed class Backend : IBucketReader, IDisposable
     internal OpenedStore OpenOther(IDisk disk, string path) => OpenedStore.Open(disk, path, _options.Pages);
 
     /// <summary>Switches to another store and discards uncommitted changes. Returns the old view, which must be passed
-    /// to <see cref="GiveUp"/>. Call between entries and under the index lock, because the key index still describes
-    /// the old store.</summary>
+    /// to <see cref="CloseReplaced"/>. Call between entries and under the index lock, because the key index still
+    /// describes the old store.</summary>
     internal StoreView Adopt(OpenedStore next)
     {
         StoreView old;
@@ -237,10 +237,10 @@ public sealed class Backend : IBucketReader, IDisposable
 
     /// <summary>Closes a replaced file once the commit thread is done with it. Pending commit callbacks still run,
     /// because the new store contains their data.</summary>
-    internal void GiveUp(StoreView old) => _options.CommitLane.Post(() =>
+    internal void CloseReplaced(StoreView old) => _options.CommitLane.Post(() =>
     {
         foreach (PendingBatch batch in old.Batches)
-            batch.TellCommitted();
+            batch.NotifyCommitted();
         PageFile pages = old.Pages.File.Pages;
         Release(old);
         pages.Retire();
@@ -258,7 +258,7 @@ public sealed class Backend : IBucketReader, IDisposable
         }
     }
 
-    internal static void Release(StoreView view) => view.Pages.LetGo();
+    internal static void Release(StoreView view) => view.Pages.RemoveReference();
 
     /// <summary>The memory for the values of new rows. Use only on the apply thread.</summary>
     internal PendingArena Arena => _active.Arena;
@@ -374,7 +374,7 @@ public sealed class Backend : IBucketReader, IDisposable
 
         Replace(file, batches.Length);
         foreach (PendingBatch batch in batches)
-            batch.TellCommitted();
+            batch.NotifyCommitted();
         foreach (PrunedRows rows in pruned)
             rows.Committed();
     }
@@ -402,7 +402,7 @@ public sealed class Backend : IBucketReader, IDisposable
             StoreView old = _view;
             if (old.Pages.File != file)
             {
-                pages.LetGo();
+                pages.RemoveReference();
                 return;
             }
 

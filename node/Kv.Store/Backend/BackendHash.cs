@@ -18,7 +18,7 @@ public static class BackendHash
             Cursor pairs = buckets.OpenBucket().OpenCursor();
             for (bool isPair = pairs.SeekFirst(); isPair; isPair = pairs.Next())
             {
-                if (isMeta && IsMembersOwn(pairs.Key))
+                if (isMeta && IsMemberSpecific(pairs.Key))
                     continue;
                 hash = Crc32C.Append(hash, pairs.Key);
                 hash = Crc32C.Append(hash, pairs.Value);
@@ -28,7 +28,7 @@ public static class BackendHash
         return hash;
     }
 
-    private static bool IsMembersOwn(ReadOnlySpan<byte> key) =>
+    private static bool IsMemberSpecific(ReadOnlySpan<byte> key) =>
         key.SequenceEqual(MetaKeys.ConsistentIndex) ||
         key.SequenceEqual(MetaKeys.Term) ||
         key.SequenceEqual(MetaKeys.StorageVersion);

@@ -22,7 +22,7 @@ internal sealed class PendingBatch
     public List<Action> Committed { get; } = [];
 
     /// <summary>Runs and clears the commit callbacks. Call on the commit thread.</summary>
-    public void TellCommitted()
+    public void NotifyCommitted()
     {
         foreach (Action committed in Committed)
             committed();

@@ -40,7 +40,7 @@ internal sealed class PinnedPages
         return false;
     }
 
-    public void LetGo()
+    public void RemoveReference()
     {
         int left = Interlocked.Decrement(ref _holders);
         Invariant.Require(left >= 0);

@@ -17,12 +17,12 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
     /// <summary>Finds the KeyValue written at a revision. The revision must come from the key index.</summary>
     public ValueSlice Find(Revision revision)
     {
-        var finger = default(BucketFinger);
+        var finger = default(BucketSeekHint);
         return Find(revision, ref finger);
     }
 
     /// <summary>Finds one of many KeyValues. It is fastest when the revisions are consecutive.</summary>
-    public ValueSlice Find(Revision revision, ref BucketFinger finger)
+    public ValueSlice Find(Revision revision, ref BucketSeekHint finger)
     {
         for (int index = batches.Length - 1; index >= 0; index--)
         {

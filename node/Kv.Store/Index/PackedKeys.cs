@@ -109,10 +109,10 @@ internal struct PackedKeys
         int used = Bytes;
         int start = StartOf(position);
         if (used + suffix.Length > _bytes.Length)
-            Array.Resize(ref _bytes, Roomier(used + suffix.Length));
+            Array.Resize(ref _bytes, GrownCapacity(used + suffix.Length));
         if (_count == _ends.Length)
         {
-            Array.Resize(ref _ends, Roomier(_count + 1));
+            Array.Resize(ref _ends, GrownCapacity(_count + 1));
             Array.Resize(ref _heads, _ends.Length);
         }
 
@@ -192,7 +192,7 @@ internal struct PackedKeys
     private void Repack(int prefixLength)
     {
         ReadOnlySpan<byte> added = Prefix[prefixLength..];
-        byte[] bytes = GC.AllocateUninitializedArray<byte>(Roomier(Bytes + (added.Length * _count)));
+        byte[] bytes = GC.AllocateUninitializedArray<byte>(GrownCapacity(Bytes + (added.Length * _count)));
         Prefix[..prefixLength].CopyTo(bytes);
         int position = prefixLength;
         for (int index = 0; index < _count; index++)
@@ -249,5 +249,5 @@ internal struct PackedKeys
 
     // Grow by a quarter. Blocks eventually fill up, and copying on every insert would cost more than the spare
     // capacity.
-    private static int Roomier(int needed) => needed + (needed >> 2) + 4;
+    private static int GrownCapacity(int needed) => needed + (needed >> 2) + 4;
 }

@@ -2,7 +2,7 @@ namespace Kv.Store.Leases;
 
 /// <summary>Schedules lease checkpoints, which replicate the remaining TTL so that a new leader need not restart it.
 /// Each lease longer than the checkpoint interval gets one per interval.</summary>
-internal sealed class CheckpointSchedule(LeaseClockOptions options)
+internal sealed class CheckpointSchedule(LeaseExpiryOptions options)
 {
     private readonly PriorityQueue<Lease, long> _due = new();
 

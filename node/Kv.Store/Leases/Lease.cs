@@ -1,14 +1,14 @@
 namespace Kv.Store.Leases;
 
-/// <summary>One lease. <see cref="LeaseBook"/> updates its replicated state (TTL, checkpoint and keys) on the apply
-/// thread. Its expiry time exists only on the leader and is managed by <see cref="LeaseClock"/>.</summary>
+/// <summary>One lease. <see cref="LeaseStore"/> updates its replicated state (TTL, checkpoint and keys) on the apply
+/// thread. Its expiry time exists only on the leader and is managed by <see cref="LeaseExpiryTracker"/>.</summary>
 internal sealed class Lease(long id, long loggedTtl, long ttl, long remainingTtl)
 {
     private long _remainingTtl = remainingTtl;
     private bool _isRevoked;
 
     // In ticks of the leader's clock. Request threads and the expiry loop update it with interlocked operations.
-    private long _expiry = LeaseClock.Never;
+    private long _expiry = LeaseExpiryTracker.Never;
 
     public long Id { get; } = id;
 
@@ -39,7 +39,7 @@ internal sealed class Lease(long id, long loggedTtl, long ttl, long remainingTtl
 
     /// <summary>Identifies the leadership period in which this member scheduled the lease's expiry. Used only by the
     /// expiry loop.</summary>
-    public int Reign { get; set; }
+    public int LeadershipEpoch { get; set; }
 
     /// <summary>Sets the expiry time if it still equals <paramref name="found"/>.</summary>
     public bool TrySetExpiry(long expiry, long found) =>

@@ -17,10 +17,10 @@ public sealed class MvccStore : IHistory
     private readonly KeySpace _space;
     private readonly ILeaseAttachments _leases;
     private readonly StoreWriter _writer;
-    private readonly TxnRun _txn;
+    private readonly TxnEvaluator _txn;
     private readonly ILane _compactionLane;
     private readonly CompactionOptions _compactions;
-    private readonly ReplyPool<TxnRun> _readRuns;
+    private readonly ReplyPool<TxnEvaluator> _readRuns;
     private readonly List<Revision> _previous = [];
     private readonly SliceList _slices = new();
     private volatile StoreCompactor _compactor;
@@ -30,11 +30,11 @@ public sealed class MvccStore : IHistory
         _space = new KeySpace(backend);
         _leases = leases;
         _writer = new StoreWriter(_space, leases);
-        _txn = new TxnRun(_space, leases);
+        _txn = new TxnEvaluator(_space, leases);
         _compactionLane = compactionLane;
         _compactions = compactions;
         _compactor = new StoreCompactor(_space, compactionLane, compactions);
-        _readRuns = new ReplyPool<TxnRun>(() => new TxnRun(_space, leases));
+        _readRuns = new ReplyPool<TxnEvaluator>(() => new TxnEvaluator(_space, leases));
     }
 
     /// <summary>Receives all changes. Must be set before the first write.</summary>
@@ -91,7 +91,7 @@ public sealed class MvccStore : IHistory
         {
             RestoredKeys keys = StoreRestore.Run(backend, view, leases);
             store._space.Take(keys);
-            store.GoOnCompacting(keys);
+            store.ResumeCompaction(keys);
             return store;
         }
         finally
@@ -217,7 +217,7 @@ public sealed class MvccStore : IHistory
         ReadPoint point = _space.BeginRead();
         try
         {
-            TxnRun run = _readRuns.Rent();
+            TxnEvaluator run = _readRuns.Rent();
             KvError error = run.Read(request, point, header, reply);
             ranges = run.Ranges;
             _readRuns.Return(run);
@@ -312,12 +312,12 @@ public sealed class MvccStore : IHistory
     {
         RestoredKeys keys = StoreRestore.Run(next, next.View, _leases);
         StoreView old = _space.Replace(next, keys);
-        _space.Backend.GiveUp(old);
-        GoOnCompacting(keys);
+        _space.Backend.CloseReplaced(old);
+        ResumeCompaction(keys);
         Changes?.Restore(keys.Current);
     }
 
-    private void GoOnCompacting(RestoredKeys keys)
+    private void ResumeCompaction(RestoredKeys keys)
     {
         var compactor = new StoreCompactor(_space, _compactionLane, _compactions);
         _compactor = compactor;

@@ -73,7 +73,7 @@ internal ref struct RangeReader
             reader.ReadSingle();
         else if (request.CountOnly)
             reply.Count = reader.CountAll();
-        else if (reader.IsChoosy)
+        else if (reader.IsSortedOrFiltered)
             reader.ReadChosen();
         else
             reader.ReadInOrder(counts: true);
@@ -110,7 +110,7 @@ internal ref struct RangeReader
     }
 
     // Ascending key order is the index's own order, so it does not count as sorting.
-    private readonly bool IsChoosy => _request.IsSorted || _request.HasFilter;
+    private readonly bool IsSortedOrFiltered => _request.IsSorted || _request.HasFilter;
 
     // As in etcd, if a request has a sort target but no sort order, only the first limit + 1 keys are sorted.
     private readonly long CollectMax =>
@@ -185,7 +185,7 @@ internal ref struct RangeReader
     {
         long limit = _request.Limit > 0 ? _request.Limit : long.MaxValue;
         var scan = new IndexScan(_request.Range);
-        var finger = default(BucketFinger);
+        var finger = default(BucketSeekHint);
         while (!scan.IsDone && _reply.Slices.Count < limit)
         {
             _states.Clear();

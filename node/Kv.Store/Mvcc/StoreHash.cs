@@ -11,7 +11,7 @@ internal static class StoreHash
     {
         var hash = new RowHash();
         var group = new RowGroup();
-        long shownAt = ShowsAny(space, point.Index, revision) ? revision : point.Compacted;
+        long shownAt = HasVisibleKey(space, point.Index, revision) ? revision : point.Compacted;
         var old = new RowCursor(point.View, from: default);
         while (group.Fill(ref old, point.View, point.Compacted))
             AddOld(ref hash, space, point, group, shownAt);
@@ -47,7 +47,7 @@ internal static class StoreHash
         }
     }
 
-    private static bool ShowsAny(KeySpace space, KeyIndex keys, long revision)
+    private static bool HasVisibleKey(KeySpace space, KeyIndex keys, long revision)
     {
         long counted = 0;
         var scan = new IndexScan(KeyRange.All);

@@ -67,7 +67,7 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
         if (!isWhole)
             return;
 
-        delivery.Hand(_index.TakeStaged(), from, headerRevision: current);
+        delivery.DeliverTo(_index.TakeStaged(), from, headerRevision: current);
         foreach (Watcher refused in delivery.Refused)
             Remove(refused);
         Advance(from, end, current, arrived);

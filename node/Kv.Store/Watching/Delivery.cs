@@ -11,7 +11,7 @@ internal sealed class Delivery(WatchCounters counters)
     /// <summary>Delivers the staged events, which start at <paramref name="from"/>, to each watcher from its
     /// <see cref="Watcher.Next"/> on. Watchers that still need earlier revisions are skipped. If a stream is full, its
     /// watcher's Next is the first undelivered revision.</summary>
-    public void Hand(List<WatchGroup> groups, long from, long headerRevision)
+    public void DeliverTo(List<WatchGroup> groups, long from, long headerRevision)
     {
         foreach (WatchGroup group in groups)
         {
@@ -21,16 +21,16 @@ internal sealed class Delivery(WatchCounters counters)
                 if (member.Next < from)
                     continue;
                 if (member.Next <= events[0].Revision)
-                    Hand(member, events, group.Staged.Cost, headerRevision);
+                    DeliverTo(member, events, group.Staged.Cost, headerRevision);
                 else
-                    HandFrom(member, events, headerRevision);
+                    DeliverFrom(member, events, headerRevision);
             }
 
             group.Staged.Clear();
         }
     }
 
-    public void Hand(WatchStream stream, WatchNotice notice)
+    public void DeliverTo(WatchStream stream, WatchNotice notice)
     {
         if (stream.Outbox.Add(notice))
             _toWake.Add(stream);
@@ -43,7 +43,7 @@ internal sealed class Delivery(WatchCounters counters)
         _toWake.Clear();
     }
 
-    private void HandFrom(Watcher watcher, ReadOnlySpan<PendingEvent> events, long headerRevision)
+    private void DeliverFrom(Watcher watcher, ReadOnlySpan<PendingEvent> events, long headerRevision)
     {
         int first = 0;
         while (first < events.Length && events[first].Revision < watcher.Next)
@@ -54,10 +54,10 @@ internal sealed class Delivery(WatchCounters counters)
         long cost = 0;
         foreach (PendingEvent pending in events[first..])
             cost += pending.Cost;
-        Hand(watcher, events[first..], cost, headerRevision);
+        DeliverTo(watcher, events[first..], cost, headerRevision);
     }
 
-    private void Hand(Watcher watcher, ReadOnlySpan<PendingEvent> events, long cost, long headerRevision)
+    private void DeliverTo(Watcher watcher, ReadOnlySpan<PendingEvent> events, long cost, long headerRevision)
     {
         if (!watcher.Stream.Outbox.TryAdd(watcher, events, cost, headerRevision, out bool mustWake))
         {
@@ -66,7 +66,7 @@ internal sealed class Delivery(WatchCounters counters)
             return;
         }
 
-        watcher.HeardOfLate = true;
+        watcher.HasRecentEvents = true;
         counters.AddEvents(events.Length);
         if (mustWake)
             _toWake.Add(watcher.Stream);

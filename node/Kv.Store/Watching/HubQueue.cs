@@ -37,7 +37,7 @@ internal sealed class HubQueue
             Add(revision, skip);
     }
 
-    public void MoveTo(WatchDesk desk)
+    public void MoveTo(WatchDispatcher desk)
     {
         ReadOnlySpan<Change> changes = CollectionsMarshal.AsSpan(_changes);
         int next = 0;

@@ -53,7 +53,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
                 return false;
             }
 
-            WatcherMail mail = OpenMail(watcher);
+            WatcherBatch mail = OpenBatch(watcher);
             mail.Events.Add(events, cost);
             mail.HeaderRevision = headerRevision;
             _cost += cost;
@@ -94,7 +94,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
             }
             else
             {
-                WatcherMail mail = item.Mail!;
+                WatcherBatch mail = item.Mail!;
                 mail.IsQueued = false;
                 _toldRevision = Math.Max(_toldRevision, mail.HeaderRevision);
                 headerRevision = _toldRevision;
@@ -137,13 +137,13 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
     }
 
     // Returns the batch for the watcher's next events.
-    private WatcherMail OpenMail(Watcher watcher)
+    private WatcherBatch OpenBatch(Watcher watcher)
     {
-        WatcherMail mail = watcher.Mail;
+        WatcherBatch mail = watcher.Mail;
         if (mail.IsQueued && mail.NoticesBefore == _noticesEver)
             return mail;
         if (mail.IsQueued)
-            watcher.Mail = mail = new WatcherMail();
+            watcher.Mail = mail = new WatcherBatch();
         mail.IsQueued = true;
         mail.NoticesBefore = _noticesEver;
         _queue.Enqueue(new Item(Notice: null, watcher, mail));
@@ -157,5 +157,5 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
         return waited;
     }
 
-    private readonly record struct Item(WatchNotice? Notice, Watcher? Watcher, WatcherMail? Mail);
+    private readonly record struct Item(WatchNotice? Notice, Watcher? Watcher, WatcherBatch? Mail);
 }

@@ -9,7 +9,7 @@ internal sealed class StreamState
     public long NextId { get; private set; }
 
     /// <summary>Whether a progress request is waiting for all of the stream's watchers to catch up.</summary>
-    public bool OwesProgress { get; set; }
+    public bool HasPendingProgress { get; set; }
 
     /// <summary>When the next periodic progress notification is due; null if no watcher has requested them.</summary>
     public TimeSpan? ProgressDue { get; set; }

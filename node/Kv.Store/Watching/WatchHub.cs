@@ -15,7 +15,7 @@ public sealed class WatchHub : IChangeSink
     private readonly ILane _lane;
     private readonly Action _work;
     private readonly PendingTotal _pending = new();
-    private readonly WatchDesk _desk;
+    private readonly WatchDispatcher _desk;
 
     private readonly Lock _gate = new();
     private HubQueue _queue = new();
@@ -34,7 +34,7 @@ public sealed class WatchHub : IChangeSink
         _work = Work;
         _revision = history.CurrentRevision;
         Counters = new WatchCounters(_pending);
-        _desk = new WatchDesk(history, limits, Counters, random, _revision);
+        _desk = new WatchDispatcher(history, limits, Counters, random, _revision);
     }
 
     public WatchCounters Counters { get; }
@@ -125,7 +125,7 @@ public sealed class WatchHub : IChangeSink
         bool isMore;
         lock (_gate)
         {
-            _interest -= _desk.TakeLostInterest();
+            _interest -= _desk.TakeRemovedCount();
             Invariant.Require(_interest >= 0);
             isMore = !_queue.IsEmpty || _desk.HasWatchersToCatchUp;
             _isScheduled = isMore;

@@ -10,7 +10,7 @@ public sealed class WatchStream
     private readonly WatchHub _hub;
     private readonly WatchLimits _limits;
     private readonly Action _onReady;
-    private readonly ResponseCutter _cutter;
+    private readonly WatchResponseBuilder _cutter;
     private int _requests;
 
     internal WatchStream(WatchHub hub, WatchLimits limits, PendingTotal total, WatchIdentity identity, Action onReady)
@@ -19,7 +19,7 @@ public sealed class WatchStream
         _limits = limits;
         _onReady = onReady;
         Outbox = new Outbox(limits, total);
-        _cutter = new ResponseCutter(limits, new WatchOutput(identity));
+        _cutter = new WatchResponseBuilder(limits, new WatchOutput(identity));
     }
 
     /// <summary>Whether the gRPC service should stop reading requests until more responses have been sent.</summary>

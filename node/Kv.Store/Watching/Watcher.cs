@@ -10,7 +10,7 @@ internal sealed class Watcher(WatchStream stream, long id, WatchCreate request)
     public WatchCreate Request { get; } = request;
 
     /// <summary>The batch to which the watcher's next events are added.</summary>
-    public WatcherMail Mail { get; set; } = new();
+    public WatcherBatch Mail { get; set; } = new();
 
     public WatcherState State { get; set; }
 
@@ -19,7 +19,7 @@ internal sealed class Watcher(WatchStream stream, long id, WatchCreate request)
     public long Next { get; set; }
 
     /// <summary>Whether the watcher has received events in the current progress interval.</summary>
-    public bool HeardOfLate { get; set; }
+    public bool HasRecentEvents { get; set; }
 
     /// <summary>The watcher's group in the live or catch-up index.</summary>
     public WatchGroup? Group { get; set; }

@@ -161,7 +161,7 @@ internal sealed class ApiTransport(
     {
         using (response)
         {
-            await using var body = new CountedStream(await response.Content.ReadAsStreamAsync(cancelled));
+            await using var body = new ByteCountingStream(await response.Content.ReadAsStreamAsync(cancelled));
             try
             {
                 var answer = await JsonSerializer.DeserializeAsync<T>(body, KubernetesJson.Options, cancelled);

@@ -27,7 +27,7 @@ internal static class WatchFrames
     public static async IAsyncEnumerable<(WatchEventType Type, T Entity)> ReadAsync<T>(
         Stream stream,
         string request,
-        IdleLimit idle,
+        IdleTimeout idle,
         Action<UnreadableObject>? onUnreadable,
         [EnumeratorCancellation] CancellationToken cancelled)
         where T : class

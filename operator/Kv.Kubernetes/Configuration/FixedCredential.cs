@@ -6,7 +6,7 @@ namespace Kv.Kubernetes.Configuration;
 /// <summary>A token, password or certificate that was given once and never changes.</summary>
 public sealed class FixedCredential(ClientIdentity identity) : ICredential
 {
-    public static FixedCredential Nobody { get; } = new(ClientIdentity.Nobody);
+    public static FixedCredential Anonymous { get; } = new(ClientIdentity.Anonymous);
 
     public static FixedCredential OfToken(string token) => new(OfHeader(Bearer(token)));
 

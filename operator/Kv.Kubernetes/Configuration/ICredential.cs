@@ -17,5 +17,5 @@ public interface ICredential
 /// <summary>The credentials of a request: a header, a certificate chain, both or neither.</summary>
 public sealed record ClientIdentity(AuthenticationHeaderValue? Header, X509Certificate2Collection? Certificates)
 {
-    public static ClientIdentity Nobody { get; } = new(Header: null, Certificates: null);
+    public static ClientIdentity Anonymous { get; } = new(Header: null, Certificates: null);
 }

@@ -89,7 +89,7 @@ internal static class KubeConfigReader
             return new ExecCredential(ExecPlugin.From(user.Exec, folder, cluster, authorities?.ReadPem()), time);
         return (certificate, header) switch
         {
-            (null, null) => FixedCredential.Nobody,
+            (null, null) => FixedCredential.Anonymous,
             (not null, null) => certificate,
             (null, not null) => header,
             _ => new CombinedCredential(certificate, header),

@@ -25,7 +25,7 @@ public sealed record KubernetesClientConfiguration
 
     public Uri? Proxy { get; init; }
 
-    public ICredential Credential { get; init; } = FixedCredential.Nobody;
+    public ICredential Credential { get; init; } = FixedCredential.Anonymous;
 
     /// <summary>Headers that make requests run as another user.</summary>
     public IReadOnlyList<(string Name, string Value)> Impersonation { get; init; } = [];

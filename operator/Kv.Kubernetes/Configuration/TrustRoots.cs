@@ -43,7 +43,7 @@ public sealed class TrustRoots
             SslPolicyErrors.RemoteCertificateNotAvailable | SslPolicyErrors.RemoteCertificateNameMismatch;
         if ((errors & NeverAccepted) != 0 || certificate is not X509Certificate2 leaf)
             return false;
-        if (IsVouchedFor(leaf, sent, _roots))
+        if (ChainsToRoot(leaf, sent, _roots))
             return true;
 
         try
@@ -56,10 +56,10 @@ public sealed class TrustRoots
             return false;
         }
 
-        return IsVouchedFor(leaf, sent, _roots);
+        return ChainsToRoot(leaf, sent, _roots);
     }
 
-    private static bool IsVouchedFor(X509Certificate2 leaf, X509Chain? sent, X509Certificate2Collection roots)
+    private static bool ChainsToRoot(X509Certificate2 leaf, X509Chain? sent, X509Certificate2Collection roots)
     {
         using var chain = new X509Chain();
         chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;

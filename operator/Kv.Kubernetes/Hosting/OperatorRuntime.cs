@@ -109,7 +109,7 @@ public sealed class OperatorRuntime
     public async Task RunAsync(IKubernetesClient? electionClient, CancellationToken stop)
     {
         var elector = CreateElector(electionClient);
-        await using var site = await StartSiteAsync();
+        await using var site = await StartHttpServerAsync();
         using var informersStop = new CancellationTokenSource();
         var informers = Task.WhenAll(_running.Select(each => each.RunAsync(informersStop.Token)));
         try
@@ -145,14 +145,14 @@ public sealed class OperatorRuntime
         var logger = _loggers.CreateLogger("Kv.Kubernetes.LeaderElection");
         var elector = new LeaderElector(client, config, _metrics, logger, _time, _jitter);
         var turnMax = config.LeaseDuration + config.RenewDeadline;
-        Live.Add("leader-election", () => elector.SinceTurn > turnMax
-            ? $"the leader election loop has not run for {elector.SinceTurn}"
+        Live.Add("leader-election", () => elector.SinceAttempt > turnMax
+            ? $"the leader election loop has not run for {elector.SinceAttempt}"
             : null);
         return elector;
     }
 
-    private async Task<OperatorSite?> StartSiteAsync() => _settings.HealthAddress is { } health
-        ? await OperatorSite.StartAsync(
+    private async Task<OperatorHttpServer?> StartHttpServerAsync() => _settings.HealthAddress is { } health
+        ? await OperatorHttpServer.StartAsync(
             health, _settings.MetricsAddress ?? health, Live, Ready, _metrics.Exporter, _pages)
         : null;
 

@@ -96,7 +96,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     private async Task FollowAsync(string? @namespace, CancellationToken stop)
     {
         var reflector = new Reflector<TEntity>(_client, _options, @namespace, _time, _jitter);
-        var pause = new ReconnectPause(_time, _jitter);
+        var pause = new ReconnectBackoff(_time, _jitter);
         bool isSynced = false;
         while (!stop.IsCancellationRequested)
         {
@@ -162,7 +162,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
 
     private void OnContact(string? @namespace) => _contactAt[@namespace ?? ""] = _time.GetTimestamp();
 
-    private async Task RestAsync(ReconnectPause pause, string cause, CancellationToken stop)
+    private async Task RestAsync(ReconnectBackoff pause, string cause, CancellationToken stop)
     {
         var time = pause.Next();
         Log.InformerFailed(_logger, Name, time, cause);
@@ -177,7 +177,10 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
             {
                 await Task.Delay(_jitter.Around(period, part: 0.1), _time, stop);
                 foreach (var entity in _store.List())
-                    Tell(new EntityChange<TEntity>(WatchEventType.Modified, entity, entity) { IsResync = true });
+                {
+                    NotifyListeners(
+                        new EntityChange<TEntity>(WatchEventType.Modified, entity, entity) { IsResync = true });
+                }
             }
         }
         catch (OperationCanceledException)
@@ -242,18 +245,21 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
             return;
         _store.Put(entity);
         var type = known is null ? WatchEventType.Added : WatchEventType.Modified;
-        Tell(new EntityChange<TEntity>(type, known, entity));
+        NotifyListeners(new EntityChange<TEntity>(type, known, entity));
     }
 
     private void Delete(TEntity entity, bool isTombstone)
     {
         entity.Metadata.ManagedFields = null;
         if (_store.Remove(ObjectKey.Of(entity)) is { } known)
-            Tell(new EntityChange<TEntity>(WatchEventType.Deleted, known, entity) { IsTombstone = isTombstone });
+        {
+            NotifyListeners(
+                new EntityChange<TEntity>(WatchEventType.Deleted, known, entity) { IsTombstone = isTombstone });
+        }
     }
 
     [SuppressMessage("Design", "CA1031", Justification = "The top of a call: a bad listener must not blind the rest.")]
-    private void Tell(EntityChange<TEntity> change)
+    private void NotifyListeners(EntityChange<TEntity> change)
     {
         lock (_telling)
         {

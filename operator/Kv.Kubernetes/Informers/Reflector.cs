@@ -20,7 +20,7 @@ internal sealed class Reflector<TEntity>(
     private static readonly TimeSpan IdleGrace = TimeSpan.FromSeconds(30);
 
     /// <summary>A watch that ends sooner than this without any event counts as failed.</summary>
-    private static readonly TimeSpan WorthwhileAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SuccessfulWatchMin = TimeSpan.FromSeconds(1);
 
     private string? _version;
     private bool _hasWatched = true;
@@ -82,7 +82,7 @@ internal sealed class Reflector<TEntity>(
             Move(entity.ResourceVersion());
         }
 
-        return hasSeen || time.GetElapsedTime(start) >= WorthwhileAfter;
+        return hasSeen || time.GetElapsedTime(start) >= SuccessfulWatchMin;
     }
 
     /// <summary>Forces a relist. If even the watch after a fresh list has expired, the caller should back off.

@@ -33,7 +33,7 @@ public sealed class LeaderElector(
     public bool IsLeader => _leads && SinceRenewal < config.LeaseDuration;
 
     /// <summary>Time since the last attempt to acquire or renew. Detects a stuck election loop.</summary>
-    public TimeSpan SinceTurn => Interlocked.Read(ref _turnAt) is var turnAt && turnAt == NotYet
+    public TimeSpan SinceAttempt => Interlocked.Read(ref _turnAt) is var turnAt && turnAt == NotYet
         ? TimeSpan.Zero // not started yet, so not stuck
         : time.GetElapsedTime(turnAt);
 
@@ -90,7 +90,7 @@ public sealed class LeaderElector(
             lease.Spec.RenewTime = time.GetUtcNow().UtcDateTime;
             await client.UpdateAsync(lease, cancelled);
         }
-        catch (Exception failure) when (IsOfTheWay(failure) || failure is OperationCanceledException)
+        catch (Exception failure) when (IsRequestFailure(failure) || failure is OperationCanceledException)
         {
             Log.LeaseNotReleased(logger, _name, failure.Message);
         }
@@ -140,7 +140,7 @@ public sealed class LeaderElector(
         {
             return false;
         }
-        catch (Exception failure) when (IsOfTheWay(failure))
+        catch (Exception failure) when (IsRequestFailure(failure))
         {
             Log.LeaseFailed(logger, _name, failure.Message);
             return false;
@@ -223,7 +223,7 @@ public sealed class LeaderElector(
         };
     }
 
-    private static bool IsOfTheWay(Exception failure) =>
+    private static bool IsRequestFailure(Exception failure) =>
         failure is KubernetesException or HttpRequestException or IOException or TimeoutException
             or Configuration.KubeConfigException;
 }

@@ -18,6 +18,6 @@ public static class CrdFiles
     {
         var json = KubernetesJson.SerializeToNode(definition).AsObject();
         json.Remove("status");
-        return YamlText.Write(json);
+        return YamlWriter.Write(json);
     }
 }

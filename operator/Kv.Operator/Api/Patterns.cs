@@ -18,8 +18,8 @@ internal static class Patterns
         "^((\\*\\.)?[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?(\\.[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?)*" +
         "|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$";
 
-    /// <summary>A duration in minutes, hours, days or weeks, such as 90m or 30d; see <see cref="Snapshots.SpanText"/>.
-    /// </summary>
+    /// <summary>A duration in minutes, hours, days or weeks, such as 90m or 30d; see
+    /// <see cref="Snapshots.DurationText"/>.</summary>
     public const string Span = "^[1-9][0-9]{0,5}[mhdw]$";
 
     /// <summary>Five cron fields, each a list of values, ranges and steps. The operator checks later that the dates

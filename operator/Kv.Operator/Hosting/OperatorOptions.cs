@@ -55,7 +55,7 @@ public sealed record OperatorOptions
     public bool LogsJson { get; init; } = true;
 
     /// <summary>A rolling update stops if an updated pod is not healthy within this time.</summary>
-    public TimeSpan RollDeadline { get; init; } = new PlanTimes().RollDeadline;
+    public TimeSpan RollDeadline { get; init; } = new PlanTimeouts().RollDeadline;
 
     /// <summary>The delay between the steps of a CA rotation. It must give every process time to reload its
     /// certificates.</summary>

@@ -29,7 +29,7 @@ public sealed class OperatorProcess(
     private const string Name = "kv-operator";
 
     /// <summary>The planner's timeouts.</summary>
-    public PlanTimes Times { get; init; } = new() { RollDeadline = options.RollDeadline };
+    public PlanTimeouts Times { get; init; } = new() { RollDeadline = options.RollDeadline };
 
     /// <summary>OpenTelemetry export settings.</summary>
     public TelemetrySettings Telemetry { get; init; } = TelemetrySettings.Off;
@@ -102,8 +102,8 @@ public sealed class OperatorProcess(
         var reconciler = new ClusterReconciler(
             client,
             cached,
-            new GrpcMemberCalls(channels, TimeProvider.System),
-            new ClusterTrust(client, TimeProvider.System) { Settling = options.TrustSettling },
+            new GrpcMemberClient(channels, TimeProvider.System),
+            new CertificateManager(client, TimeProvider.System) { Settling = options.TrustSettling },
             events,
             options.Defaults with { OperatorNamespace = configuration.Namespace },
             TimeProvider.System)
@@ -159,7 +159,7 @@ public sealed class OperatorProcess(
     {
         var events = new RecentEvents();
         var page = new StatusPage(
-            () => new PageScene
+            () => new PageData
             {
                 Clusters = clusters.List(),
                 Snapshots = snapshots.List(),
@@ -177,7 +177,7 @@ public sealed class OperatorProcess(
         clusters.OnChange(_ => page.OnChange());
         snapshots.OnChange(_ => page.OnChange());
         runtime.AddPage("/", page.ShowAsync);
-        runtime.AddPage("/events", page.TellAsync);
+        runtime.AddPage("/events", page.StreamEventsAsync);
     }
 
     private static OperatorSettings SettingsOf(OperatorOptions options, KubernetesClientConfiguration configuration) =>

@@ -15,7 +15,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
 
     /// <summary>Idle time is measured from the start of the last call, so this must exceed the longest call timeout.
     /// </summary>
-    internal static readonly TimeSpan IdleMax = GrpcMemberCalls.StoreLimit + TimeSpan.FromMinutes(1);
+    internal static readonly TimeSpan IdleMax = GrpcMemberClient.StoreLimit + TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan ConnectLimit = TimeSpan.FromSeconds(2);
 
@@ -125,7 +125,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
     }
 
-    private static SslClientAuthenticationOptions Tls(MemberTrust trust, bool mayDownload)
+    private static SslClientAuthenticationOptions Tls(TlsCredentials trust, bool mayDownload)
     {
         var policy = new X509ChainPolicy
         {

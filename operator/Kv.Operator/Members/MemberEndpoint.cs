@@ -5,7 +5,7 @@ namespace Kv.Operator.Members;
 public sealed record MemberEndpoint(string Member, Uri Address, string Host)
 {
     /// <summary>The CA bundle and client certificate; null without TLS.</summary>
-    public MemberTrust? Trust { get; init; }
+    public TlsCredentials? Trust { get; init; }
 
     /// <summary>Null if the operator uses no password.</summary>
     public MemberLogin? Login { get; init; }
@@ -15,4 +15,4 @@ public sealed record MemberEndpoint(string Member, Uri Address, string Host)
 }
 
 /// <summary>The CA bundle, client certificate and key, in PEM. Absent values are empty.</summary>
-public sealed record MemberTrust(string Authorities, string Certificate, string Key);
+public sealed record TlsCredentials(string Authorities, string Certificate, string Key);

@@ -6,7 +6,7 @@ namespace Kv.Operator.Members;
 /// <param name="Answer">The member's own state.</param>
 /// <param name="Members">The member list from a linearizable read; null if that read failed.</param>
 /// <param name="HasAlarms">Whether the member reports active alarms.</param>
-public sealed record MemberReport(MemberAnswer Answer, IReadOnlyList<MemberLine>? Members, bool HasAlarms)
+public sealed record MemberReport(ObservedMemberStatus Answer, IReadOnlyList<MemberListItem>? Members, bool HasAlarms)
 {
     /// <summary>The error that shows that the operator lacks the root role. Only the leader is asked.</summary>
     public string? Denial { get; init; }
@@ -16,7 +16,7 @@ public sealed record MemberReport(MemberAnswer Answer, IReadOnlyList<MemberLine>
 }
 
 /// <summary>An entry of the MemberList response.</summary>
-public sealed record MemberLine(ulong Id, string Name, string PeerUrl, bool IsLearner)
+public sealed record MemberListItem(ulong Id, string Name, string PeerUrl, bool IsLearner)
 {
     /// <summary>Peer URLs other than <see cref="PeerUrl"/>.</summary>
     public IReadOnlyList<string> OtherPeerUrls { get; init; } = [];

@@ -74,14 +74,14 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     /// <summary>The requested version change; null if there is none or it is refused. Rolling back to the last image
     /// that ran on all members does not count.</summary>
-    public UpgradeWanted? Upgrade
+    public DesiredUpgrade? Upgrade
     {
         get
         {
             bool isUpgrade = IsImageChange && VersionRefusal is null &&
-                !VersionSteps.AreCalledSame(cluster.Status!.Image!, AskedImage);
+                !VersionSteps.HaveSameVersionTag(cluster.Status!.Image!, AskedImage);
             return isUpgrade
-                ? new UpgradeWanted(cluster.Status!.Image!, VersionSteps.NameOf(AskedImage))
+                ? new DesiredUpgrade(cluster.Status!.Image!, VersionSteps.NameOf(AskedImage))
                 {
                     TakesSnapshot = Spec.Upgrade?.SnapshotBefore != false,
                     HasDestination = UpgradeDestination is not null,

@@ -26,7 +26,7 @@ internal sealed class ClusterPart(
             $"""
             <article class="cluster {look}" aria-labelledby="{Id}">
             <header><h2 id="{Id}"><span class="space">{cluster.Namespace()}/</span>{cluster.Name()}</h2>
-            <p class="badge {look}">{Signs.Of(state)}{ClusterStates.TextOf(state)}</p></header>
+            <p class="badge {look}">{StatusIcons.Of(state)}{ClusterStates.TextOf(state)}</p></header>
             {OpenWarning()}{Body(state)}
             </article>
 
@@ -62,10 +62,10 @@ internal sealed class ClusterPart(
             ["Reason", "Type", "Time", "Message"],
             events.Select(each => new[]
             {
-                Shown.Code(each.Reason),
-                Shown.Text(each.Type.ToString()),
-                Shown.Time(each.At),
-                Shown.Text(each.Note),
+                DisplayFormat.Code(each.Reason),
+                DisplayFormat.Text(each.Type.ToString()),
+                DisplayFormat.Time(each.At),
+                DisplayFormat.Text(each.Note),
             }));
 
     /// <summary>Renders the operator's current action and its reason, or what it is waiting for.</summary>
@@ -74,7 +74,7 @@ internal sealed class ClusterPart(
         if (state == ClusterState.New)
             return Markup.Of($"""<p class="doing">The operator has not reconciled this cluster yet.</p>""");
         Markup since = _status.Operation?.StartedAt is { } started
-            ? Markup.Of($""" <span class="since">(started {Shown.Time(started)})</span>""")
+            ? Markup.Of($""" <span class="since">(started {DisplayFormat.Time(started)})</span>""")
             : Markup.Empty;
         string what = cluster.DeletionTimestamp() is null ? _status.Phase ?? "" : "Deleting";
         Markup why = string.IsNullOrEmpty(_status.Message) ? Markup.Empty : Markup.Of($" {_status.Message}");
@@ -99,7 +99,7 @@ internal sealed class ClusterPart(
         if (condition is null)
             return Markup.Empty;
         Markup message = condition.Message == _status.Message ? Markup.Empty : Markup.Of($": {condition.Message}");
-        Markup when = Shown.Time(condition.LastTransitionTime);
+        Markup when = DisplayFormat.Time(condition.LastTransitionTime);
         return Markup.Of($"""<p class="why">Reason <code>{condition.Reason}</code>, reported {when}{message}</p>""");
     }
 
@@ -120,7 +120,7 @@ internal sealed class ClusterPart(
     private Markup Recovery() => _status.Recovery is { } recovery
         ? Markup.Of(
             $"""
-            <p>Recovery {recovery.Number ?? 0}, started {Shown.Time(recovery.StartedAt)}, is at step
+            <p>Recovery {recovery.Number ?? 0}, started {DisplayFormat.Time(recovery.StartedAt)}, is at step
             <strong>{recovery.Step}</strong>. The request was <code>{recovery.Request}</code>.</p>
             """)
         : Markup.Empty;
@@ -135,20 +135,20 @@ internal sealed class ClusterPart(
         string service = $"{scheme}://{Names.ClientServiceOf(cluster.Name())}.{cluster.Namespace()}.svc:2379";
         var facts = new List<(string Name, Markup Value)>
         {
-            ("Leader", Shown.Text(_status.Leader)),
-            ("Endpoint", Shown.Code(service)),
-            ("Cluster ID", Shown.Code(_status.ClusterId)),
+            ("Leader", DisplayFormat.Text(_status.Leader)),
+            ("Endpoint", DisplayFormat.Code(service)),
+            ("Cluster ID", DisplayFormat.Code(_status.ClusterId)),
         };
         if (cluster.Spec.Snapshots is not null)
         {
-            facts.Add(("Last successful snapshot", Shown.Time(_status.Snapshots?.LastSuccess)));
-            facts.Add(("Next snapshot", Shown.Time(_status.Snapshots?.NextRun)));
+            facts.Add(("Last successful snapshot", DisplayFormat.Time(_status.Snapshots?.LastSuccess)));
+            facts.Add(("Next snapshot", DisplayFormat.Time(_status.Snapshots?.NextRun)));
         }
 
         if (_status.CertificatesExpireAt is { } expiry)
-            facts.Add(("Certificates expire", Shown.Time(expiry)));
+            facts.Add(("Certificates expire", DisplayFormat.Time(expiry)));
         if (_status.LastRecovery is { } last)
-            facts.Add(("Last recovery", Markup.Of($"{Shown.Time(last.EndedAt)}: {last.Outcome}")));
+            facts.Add(("Last recovery", Markup.Of($"{DisplayFormat.Time(last.EndedAt)}: {last.Outcome}")));
         IEnumerable<Markup> lines = facts.Select(fact =>
             Markup.Of($"<div><dt>{fact.Name}</dt><dd>{fact.Value}</dd></div>"));
         return Markup.Of($"""<dl class="facts">{lines}</dl>""");
@@ -168,11 +168,11 @@ internal sealed class ClusterPart(
             ["Name", "Role", "Healthy", "Version", "Peer URL"],
             members.Select(member => new[]
             {
-                Shown.Text(member.Name ?? member.Id),
-                Shown.Text(member.Role),
-                Shown.YesOrNo(member.Healthy, "yes", "no"),
-                Shown.Text(member.Version),
-                Shown.Code(member.PeerUrl),
+                DisplayFormat.Text(member.Name ?? member.Id),
+                DisplayFormat.Text(member.Role),
+                DisplayFormat.YesOrNo(member.Healthy, "yes", "no"),
+                DisplayFormat.Text(member.Version),
+                DisplayFormat.Code(member.PeerUrl),
             }));
     }
 
@@ -186,11 +186,11 @@ internal sealed class ClusterPart(
             ["Condition", "Status", "Reason", "Changed", "Message"],
             conditions.Select(condition => new[]
             {
-                Shown.Text(condition.Type),
-                Shown.Text(condition.Status),
-                Shown.Code(condition.Reason),
-                Shown.Time(condition.LastTransitionTime),
-                Shown.Text(condition.Message),
+                DisplayFormat.Text(condition.Type),
+                DisplayFormat.Text(condition.Status),
+                DisplayFormat.Code(condition.Reason),
+                DisplayFormat.Time(condition.LastTransitionTime),
+                DisplayFormat.Text(condition.Message),
             }));
         return Markup.Of($"""<details id="{Id}-more"><summary id="{Id}-sum">Conditions</summary>{table}</details>""");
     }

@@ -14,23 +14,23 @@ internal sealed class MemberTable(V1KvCluster cluster)
 
     private Markup[] Row(KvMemberStatus member) =>
     [
-        Shown.Text(member.Name),
-        member.Role == "Leader" ? Markup.Of($"<strong>Leader</strong>") : Shown.Text(member.Role),
-        Shown.YesOrNo(member.Healthy, "yes", "no"),
-        Shown.Text(member.Version),
+        DisplayFormat.Text(member.Name),
+        member.Role == "Leader" ? Markup.Of($"<strong>Leader</strong>") : DisplayFormat.Text(member.Role),
+        DisplayFormat.YesOrNo(member.Healthy, "yes", "no"),
+        DisplayFormat.Text(member.Version),
         Store(member),
-        member.Zone is { Length: > 0 } zone ? Markup.Of($"{member.Node}, {zone}") : Shown.Text(member.Node),
+        member.Zone is { Length: > 0 } zone ? Markup.Of($"{member.Node}, {zone}") : DisplayFormat.Text(member.Node),
         State(member),
     ];
 
     private Markup Store(KvMemberStatus member)
     {
         if (member.DbSize is not { } size)
-            return Shown.Nothing;
-        string inUse = member.DbSizeInUse is { } used ? $", {Shown.Bytes(used)} in use" : "";
+            return DisplayFormat.Nothing;
+        string inUse = member.DbSizeInUse is { } used ? $", {DisplayFormat.Bytes(used)} in use" : "";
         if (Quota() is not { } quota)
-            return Markup.Of($"{Shown.Bytes(size)}{inUse}");
-        string of = $"{Shown.Bytes(size)} of {Shown.Bytes(quota)}";
+            return Markup.Of($"{DisplayFormat.Bytes(size)}{inUse}");
+        string of = $"{DisplayFormat.Bytes(size)} of {DisplayFormat.Bytes(quota)}";
         return Markup.Of(
             $"""
             <meter min="0" max="{quota}" low="{quota / 10 * 8}" high="{quota / 10 * 9}" optimum="0" value="{size}"
@@ -46,9 +46,9 @@ internal sealed class MemberTable(V1KvCluster cluster)
     private static Markup State(KvMemberStatus member)
     {
         IEnumerable<Markup> alarms = (member.Alarms ?? []).Select(alarm =>
-            Markup.Of($""" <span class="no">{Signs.Bad}Alarm {alarm}</span>"""));
+            Markup.Of($""" <span class="no">{StatusIcons.Bad}Alarm {alarm}</span>"""));
         Markup silent = member.SilentSince is { } since
-            ? Markup.Of($", became unhealthy {Shown.Time(since)}")
+            ? Markup.Of($", became unhealthy {DisplayFormat.Time(since)}")
             : Markup.Empty;
         Markup restarts = member.Restarts is > 0 and { } count ? Markup.Of($", restarts: {count}") : Markup.Empty;
 

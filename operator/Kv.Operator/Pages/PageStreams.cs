@@ -9,7 +9,7 @@ namespace Kv.Operator.Pages;
 /// <param name="feed">The source of the page.</param>
 /// <param name="time">The clock for delays.</param>
 /// <param name="stop">Ends all streams.</param>
-internal sealed class PageStreams(PageFeed feed, TimeProvider time, CancellationToken stop)
+internal sealed class PageStreams(PageCache feed, TimeProvider time, CancellationToken stop)
 {
     public const int StreamsMax = 32;
 
@@ -41,7 +41,7 @@ internal sealed class PageStreams(PageFeed feed, TimeProvider time, Cancellation
 
             using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stop);
             context.Response.ContentType = "text/event-stream";
-            await TellAsync(context, ends.Token);
+            await StreamEventsAsync(context, ends.Token);
         }
         catch (OperationCanceledException)
         {
@@ -53,14 +53,14 @@ internal sealed class PageStreams(PageFeed feed, TimeProvider time, Cancellation
         }
     }
 
-    private async Task TellAsync(HttpContext context, CancellationToken ends)
+    private async Task StreamEventsAsync(HttpContext context, CancellationToken ends)
     {
         var told = new Dictionary<string, string>();
         while (true)
         {
-            PageFeed.Look look = feed.Read();
+            PageCache.RenderedPage look = feed.Read();
             await WriteAsync(context, MessageOf(look.View, told), ends);
-            await Task.Delay(PageFeed.Pause, time, ends);
+            await Task.Delay(PageCache.Pause, time, ends);
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(ends);
             await Task.WhenAny(look.Changed, Task.Delay(KeepAlive, time, waiting.Token));
             await waiting.CancelAsync();

@@ -19,7 +19,7 @@ internal sealed class PageView
 
     public IReadOnlyList<Part> Parts { get; }
 
-    public static PageView Of(PageScene scene)
+    public static PageView Of(PageData scene)
     {
         ILookup<(string?, string), V1KvSnapshot> snapshots =
             scene.Snapshots.ToLookup(snapshot => (snapshot.Namespace(), snapshot.Spec.Cluster));

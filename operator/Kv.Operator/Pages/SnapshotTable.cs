@@ -37,19 +37,19 @@ internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1K
         string phase = status.Phase ?? SnapshotReport.Pending;
         Markup shownPhase = phase switch
         {
-            SnapshotReport.Done => Shown.YesOrNo(true, phase, ""),
-            SnapshotReport.Failed => Shown.YesOrNo(false, "", phase),
+            SnapshotReport.Done => DisplayFormat.YesOrNo(true, phase, ""),
+            SnapshotReport.Failed => DisplayFormat.YesOrNo(false, "", phase),
             _ => Markup.Of($"<strong>{phase}</strong>"),
         };
         return
         [
-            Shown.Text(snapshot.Name()),
+            DisplayFormat.Text(snapshot.Name()),
             shownPhase,
-            Shown.Time(WhenOf(snapshot)),
-            status.Revision is { } revision ? Markup.Of($"{revision}") : Shown.Nothing,
-            status.Size is { } size ? Markup.Of($"{Shown.Bytes(size)}") : Shown.Nothing,
-            Shown.YesOrNo(status.Verified, "yes", "no"),
-            phase == SnapshotReport.Done ? Shown.Code(status.Location) : Shown.Text(status.Message),
+            DisplayFormat.Time(WhenOf(snapshot)),
+            status.Revision is { } revision ? Markup.Of($"{revision}") : DisplayFormat.Nothing,
+            status.Size is { } size ? Markup.Of($"{DisplayFormat.Bytes(size)}") : DisplayFormat.Nothing,
+            DisplayFormat.YesOrNo(status.Verified, "yes", "no"),
+            phase == SnapshotReport.Done ? DisplayFormat.Code(status.Location) : DisplayFormat.Text(status.Message),
         ];
     }
 

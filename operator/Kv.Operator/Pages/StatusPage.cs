@@ -6,20 +6,20 @@ namespace Kv.Operator.Pages;
 /// informer caches and never queries the API server or a member.</summary>
 public sealed class StatusPage
 {
-    private readonly PageFeed _feed;
+    private readonly PageCache _feed;
     private readonly PageStreams _streams;
 
     /// <param name="read">Reads the caches; called at most once a second.</param>
     /// <param name="time">The clock for delays.</param>
     /// <param name="stop">Ends the event streams.</param>
-    public StatusPage(Func<PageScene> read, TimeProvider time, CancellationToken stop)
-        : this(new PageFeed(read, time), time, stop)
+    public StatusPage(Func<PageData> read, TimeProvider time, CancellationToken stop)
+        : this(new PageCache(read, time), time, stop)
     {
     }
 
-    internal StatusPage(PageFeed feed, PageStreams streams) => (_feed, _streams) = (feed, streams);
+    internal StatusPage(PageCache feed, PageStreams streams) => (_feed, _streams) = (feed, streams);
 
-    private StatusPage(PageFeed feed, TimeProvider time, CancellationToken stop)
+    private StatusPage(PageCache feed, TimeProvider time, CancellationToken stop)
         : this(feed, new PageStreams(feed, time, stop))
     {
     }
@@ -38,7 +38,7 @@ public sealed class StatusPage
     }
 
     /// <summary>Answers <c>/events</c>.</summary>
-    public async Task TellAsync(HttpContext context)
+    public async Task StreamEventsAsync(HttpContext context)
     {
         if (IsRead(context) && HttpMethods.IsGet(context.Request.Method))
             await _streams.ServeAsync(context);

@@ -5,7 +5,7 @@ namespace Kv.Operator.Pages;
 /// <summary>Renders the summary: this process's state and the number of clusters in each state.</summary>
 /// <param name="scene">The page's data.</param>
 /// <param name="shown">The number of clusters on the page.</param>
-internal sealed class SummaryPart(PageScene scene, int shown)
+internal sealed class SummaryPart(PageData scene, int shown)
 {
     /// <summary>The starter manifest from docs/install.md.</summary>
     private const string FirstCluster =
@@ -37,7 +37,7 @@ internal sealed class SummaryPart(PageScene scene, int shown)
             ? "all namespaces"
             : $"the namespaces {string.Join(", ", scene.Namespaces)}";
         Markup trouble = scene.Trouble is { } text
-            ? Markup.Of($"""<p class="note no">{Signs.Bad}This operator is unhealthy: {text}</p>""")
+            ? Markup.Of($"""<p class="note no">{StatusIcons.Bad}This operator is unhealthy: {text}</p>""")
             : Markup.Empty;
         return Markup.Of(
             $"""
@@ -52,7 +52,7 @@ internal sealed class SummaryPart(PageScene scene, int shown)
         var counts = scene.Clusters.CountBy(ClusterStates.Of).ToDictionary();
         IEnumerable<Markup> lines = States.Where(counts.ContainsKey).Select(state => Markup.Of(
             $"""
-            <li class="badge {state.ToString().ToLowerInvariant()}">{Signs.Of(state)}<b>{counts[state]}</b>
+            <li class="badge {state.ToString().ToLowerInvariant()}">{StatusIcons.Of(state)}<b>{counts[state]}</b>
             {ClusterStates.TextOf(state)}</li>
 
             """));

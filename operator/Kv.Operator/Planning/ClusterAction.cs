@@ -51,14 +51,14 @@ public enum PodStart
 }
 
 /// <summary>One action on a cluster, with its reason. Actions must be idempotent, because the operator can crash before
-/// it observes the result. <see cref="Intend"/> returns the record to save before the action runs.</summary>
+/// it observes the result. <see cref="RecordIntent"/> returns the record to save before the action runs.</summary>
 public abstract record ClusterAction(string Why)
 {
-    public virtual ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) => record;
+    public virtual ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record;
 
     /// <summary>Returns the record to save after the action. This write can be lost, so safety must not depend on it.
     /// </summary>
-    public virtual ClusterRecord Conclude(ClusterRecord record, DateTimeOffset now) => record;
+    public virtual ClusterRecord RecordResult(ClusterRecord record, DateTimeOffset now) => record;
 
     /// <summary>Whether the action changes neither the cluster nor its record.</summary>
     public virtual bool IsPassive => false;
@@ -87,19 +87,19 @@ public abstract record ClusterAction(string Why)
 
     public sealed record LatchCluster(ulong ClusterId, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record with { ClusterId = ClusterId };
     }
 
     public sealed record EndAdoption(string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record with { AdoptedAt = now };
     }
 
     public sealed record Join(string Member, int Serial, bool IsSeed, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange()
                 .With(new MemberRecord(Member, Serial) { Since = now, IsSeed = IsSeed, Reason = Why }) with
             {
@@ -110,7 +110,7 @@ public abstract record ClusterAction(string Why)
     /// <summary>Restores a member that is missing from the record.</summary>
     public sealed record Recall(string Member, int Serial, MemberPhase Phase, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange()
                 .With(new MemberRecord(Member, Serial) { Since = now, Phase = Phase, Reason = Why }) with
             {
@@ -122,25 +122,25 @@ public abstract record ClusterAction(string Why)
     {
         internal bool IsEndOfJoining { get; init; }
 
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange()
                 .Change(Member, member => member with { Phase = Phase, Since = now, Reason = Why });
     }
 
     public sealed record Forget(string Member, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) => record.Without(Member);
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record.Without(Member);
     }
 
     public sealed record BeginRecovery(RecoveryRecord Recovery, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record with { Recovery = Recovery };
     }
 
     public sealed record AdvanceRecovery(RecoveryStep Step, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now)
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             ClusterRecord next = record with { Recovery = record.Recovery! with { Step = Step } };
             return Step switch
@@ -159,7 +159,7 @@ public abstract record ClusterAction(string Why)
 
     public sealed record EndRecovery(string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.Recovery is not { } recovery
                 ? record
                 : record with
@@ -177,7 +177,7 @@ public abstract record ClusterAction(string Why)
     /// <summary>Records that the pre-upgrade snapshot has been verified.</summary>
     public sealed record AcceptSnapshot(string Name, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) => record with
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record with
         {
             UpgradeSnapshot = record.UpgradeSnapshot! with { Step = UpgradeSnapshotStep.Verified },
         };
@@ -186,7 +186,7 @@ public abstract record ClusterAction(string Why)
     /// <summary>Records that the upgrade from this image proceeds without a snapshot.</summary>
     public sealed record SkipSnapshot(string From, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) => record with
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record with
         {
             UpgradeSnapshot = new UpgradeSnapshot(From, "", 0, now) { Step = UpgradeSnapshotStep.Skipped },
         };
@@ -198,7 +198,7 @@ public abstract record ClusterAction(string Why)
     public sealed record TakeSnapshot(string Name, int Attempt, DateTimeOffset At, string From, string Why)
         : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record with { UpgradeSnapshot = new UpgradeSnapshot(From, Name, Attempt, At) };
     }
 
@@ -248,19 +248,19 @@ public abstract record ClusterAction(string Why)
         /// <summary>The membership before the restart.</summary>
         public string MembersNow { get; init; } = "";
 
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now)
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             ClusterRecord changed = IsRepair
                 ? record
                 : record.Change(Member, member => member with { RolledTo = RollsTo });
             return RollsTo.Length == 0
                 ? changed
-                : changed with { MembersBeforeRoll = RollRules.Remembered(RollsTo, MembersNow) };
+                : changed with { MembersBeforeRoll = RollingUpdateRules.Remembered(RollsTo, MembersNow) };
         }
 
         /// <summary>Counts the restart only after it has happened, because too many restarts get a member replaced and
         /// its data deleted.</summary>
-        public override ClusterRecord Conclude(ClusterRecord record, DateTimeOffset now) => IsRepair
+        public override ClusterRecord RecordResult(ClusterRecord record, DateTimeOffset now) => IsRepair
             ? record.Change(Member, member => member with { Restarts = member.Restarts + 1, RestartedAt = now })
             : record;
     }
@@ -271,18 +271,20 @@ public abstract record ClusterAction(string Why)
     {
         /// <summary>The learner's catch-up deadline starts now, regardless of how long it waited to be added.
         /// </summary>
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange().Change(Member, member => member with { Since = now });
     }
 
     public sealed record Promote(string Member, ulong Id, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) => record.ExpectingChange();
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
+            record.ExpectingChange();
     }
 
     public sealed record Remove(string Member, ulong Id, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) => record.ExpectingChange();
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
+            record.ExpectingChange();
     }
 
     public sealed record MoveLeader(string From, string To, ulong ToId, string Why) : ClusterAction(Why);
@@ -291,13 +293,13 @@ public abstract record ClusterAction(string Why)
     /// failed one frees no space.</summary>
     public sealed record Compact(string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Conclude(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordResult(ClusterRecord record, DateTimeOffset now) =>
             record with { CompactedAt = now };
     }
 
     public sealed record Defragment(string Member, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord Intend(ClusterRecord record, DateTimeOffset now) =>
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.Change(Member, member => member with { DefragmentedAt = now });
     }
 

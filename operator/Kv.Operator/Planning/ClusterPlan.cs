@@ -3,7 +3,7 @@ using Kv.Operator.Planning.Rules;
 namespace Kv.Operator.Planning;
 
 /// <summary>Returns the next action, or null if the rule does not apply.</summary>
-public delegate ClusterAction? Rule(Scene scene);
+public delegate ClusterAction? Rule(PlanContext scene);
 
 /// <summary>Computes the next action from the desired and observed state alone, so a lost, repeated or outdated step is
 /// simply planned again.
@@ -16,57 +16,57 @@ public static class ClusterPlan
     /// <summary>The rules in priority order. The first that returns an action wins.</summary>
     public static IReadOnlyList<(string Name, Rule Rule)> Order { get; } =
     [
-        ("delete", EndRules.Delete),
-        ("pause", EndRules.Pause),
-        ("specification", EndRules.RefuseInvalid),
-        ("add finalizer", StartRules.TakeInHand),
-        ("foreign objects", StartRules.RefuseForeignObjects),
+        ("delete", LifecycleRules.Delete),
+        ("pause", LifecycleRules.Pause),
+        ("specification", LifecycleRules.RefuseInvalid),
+        ("add finalizer", FormationRules.TakeInHand),
+        ("foreign objects", FormationRules.RefuseForeignObjects),
         ("recovery", RecoveryRules.Recover),
-        ("recall", StartRules.Recall),
-        ("bootstrap", StartRules.Bootstrap),
+        ("recall", FormationRules.Recall),
+        ("bootstrap", FormationRules.Bootstrap),
         ("lost data", QuorumRules.ReportLostData),
-        ("clear away", ReattachRules.ClearAway),
+        ("clear away", ReattachRules.DeleteDeadPod),
         ("reattach", ReattachRules.Reattach),
         ("refused recovery", RecoveryRules.RefuseRequest),
         ("source of the adoption", AdoptionRules.ReportSource),
         ("quorum", QuorumRules.WaitForQuorum),
         ("corrupt member", AlarmRules.ReplaceCorrupt),
-        ("full store", AlarmRules.MakeRoom),
+        ("full store", AlarmRules.ReclaimSpace),
         ("finish removal", RemovalRules.Continue),
         ("finish joining", JoiningRules.Continue),
         ("open to clients", JoiningRules.OpenToClients),
-        ("scale in the sick", ScaleRules.RemoveSick),
+        ("scale in the sick", ScaleRules.RemoveUnhealthy),
         ("repair", RepairRules.Repair),
         ("blocked removal", RemovalRules.ReportBlocked),
         ("members of the source", AdoptionRules.AwaitSource),
-        ("members before the roll", RollRules.CompareMembers),
+        ("members before the roll", RollingUpdateRules.CompareMembers),
         ("scale out before a roll", ScaleRules.GrowToSafety),
         ("upgrade without a snapshot", UpgradeRules.SkipSnapshot),
-        ("roll", RollRules.Roll),
+        ("roll", RollingUpdateRules.Roll),
         ("scale", ScaleRules.Scale),
-        ("blocked joining", JoiningRules.AwaitCalm),
+        ("blocked joining", JoiningRules.AwaitJoin),
         ("finalize", AdoptionRules.Finalize),
         ("grow volumes", VolumeRules.Grow),
         ("still full", AlarmRules.ReportFull),
         ("pods that end", ReattachRules.AwaitEnd),
         ("snapshot before an upgrade", UpgradeRules.TakeSnapshot),
         ("refused version", VersionRules.Refuse),
-        ("version", VersionRules.CompareToWanted),
+        ("version", VersionRules.CompareToDesired),
         ("version of the data", VersionRules.AwaitData),
         ("version of the cluster", VersionRules.CompareCluster),
-        ("defragment", UpkeepRules.Defragment),
+        ("defragment", MaintenanceRules.Defragment),
         ("volumes that grow", VolumeRules.AwaitGrowth),
-        ("remains", RemovalRules.AwaitRemains),
-        ("needless recovery", RecoveryRules.RefuseNeedless),
+        ("remains", RemovalRules.AwaitCleanup),
+        ("needless recovery", RecoveryRules.RefuseUnneeded),
         ("unready pods", JoiningRules.AwaitReadiness),
     ];
 
-    public static ClusterAction Next(WantedCluster wanted, FoundCluster found) => Explain(wanted, found).Action;
+    public static ClusterAction Next(DesiredCluster wanted, ObservedCluster found) => Explain(wanted, found).Action;
 
     /// <summary>Returns the next action and the name of the rule that chose it.</summary>
-    public static (string Rule, ClusterAction Action) Explain(WantedCluster wanted, FoundCluster found)
+    public static (string Rule, ClusterAction Action) Explain(DesiredCluster wanted, ObservedCluster found)
     {
-        var scene = new Scene(wanted, found);
+        var scene = new PlanContext(wanted, found);
         foreach ((string name, Rule rule) in Order)
         {
             if (rule(scene) is { } action)
@@ -76,7 +76,7 @@ public static class ClusterPlan
         return ("", new ClusterAction.Nothing(Summary(scene)));
     }
 
-    private static string Summary(Scene scene)
+    private static string Summary(PlanContext scene)
     {
         string summary = VolumeRules.DescribeOversized(scene) is { } oversized
             ? $"The cluster is healthy. {oversized}"

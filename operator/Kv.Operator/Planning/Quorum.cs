@@ -8,15 +8,15 @@ public readonly record struct Quorum(int Voters, int Healthy)
     /// <summary>Whether enough voters are healthy to commit.</summary>
     public bool Holds => Voters > 0 && Healthy >= Size;
 
-    public bool IsWhole => Healthy == Voters;
+    public bool AreAllHealthy => Healthy == Voters;
 
     /// <summary>Whether a voter may be stopped temporarily. With one or two voters a stop causes downtime but no data
     /// loss. It is allowed if all are healthy, because such clusters could otherwise never be updated.</summary>
     public bool AllowsStopOf(bool isHealthy) =>
-        !isHealthy || Healthy - 1 >= Size || (Voters <= 2 && IsWhole);
+        !isHealthy || Healthy - 1 >= Size || (Voters <= 2 && AreAllHealthy);
 
     /// <summary>Whether quorum survives stopping one healthy voter.</summary>
-    public bool SparesOne => Healthy - 1 >= Size;
+    public bool ToleratesOneStop => Healthy - 1 >= Size;
 
     /// <summary>Whether a voter may be removed. The current voters must be able to commit the removal, and the
     /// remaining ones must still have quorum.</summary>

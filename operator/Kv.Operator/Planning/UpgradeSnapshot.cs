@@ -26,7 +26,7 @@ public sealed record UpgradeSnapshot(string From, string Name, int Attempt, Date
 
 /// <summary>The observed state of the pre-upgrade KvSnapshot.</summary>
 /// <param name="IsOurs">Whether the operator created it for this upgrade.</param>
-public sealed record UpgradeSnapshotFound(bool IsOurs)
+public sealed record ObservedUpgradeSnapshot(bool IsOurs)
 {
     /// <summary>Whether the snapshot is complete and verified.</summary>
     public bool IsGood { get; init; }
@@ -37,7 +37,7 @@ public sealed record UpgradeSnapshotFound(bool IsOurs)
     public string Version { get; init; } = "";
 
     /// <summary>Whether the snapshot has not started and its destination no longer matches the spec.</summary>
-    public bool IsMisplaced { get; init; }
+    public bool HasOutdatedDestination { get; init; }
 
     /// <summary>When the snapshot succeeded or failed; null while it is unfinished.</summary>
     public DateTimeOffset? EndedAt { get; init; }

@@ -8,7 +8,7 @@ namespace Kv.Operator.Planning;
 public static partial class VersionSteps
 {
     /// <summary>The storage version assumed if a member reports none, as with etcd 3.5.</summary>
-    private static readonly Version UnsaidData = new(3, 5, 0);
+    private static readonly Version DefaultStorageVersion = new(3, 5, 0);
 
     /// <summary>Minor versions, the oldest first.</summary>
     public static IReadOnlyList<Version> Known { get; } = [new(3, 6), new(3, 7)];
@@ -29,7 +29,7 @@ public static partial class VersionSteps
     }
 
     /// <summary>Whether two images have the same version tag, regardless of repository.</summary>
-    public static bool AreCalledSame(string one, string other) =>
+    public static bool HaveSameVersionTag(string one, string other) =>
         OfImage(one) is not null && OfImage(other) is not null && NameOf(one) == NameOf(other);
 
     /// <summary>The image's tag, or the start of its digest, in a form that is valid in object names.</summary>
@@ -71,7 +71,7 @@ public static partial class VersionSteps
         bool isNeighbour = to.Major == from.Major && Math.Abs(to.Minor - from.Minor) == 1;
         if (!isNeighbour)
             return $"Cannot go from version {from} to {to}: change by one minor version at a time.";
-        Version kept = data ?? UnsaidData;
+        Version kept = data ?? DefaultStorageVersion;
         bool isTooOld = to.Major < kept.Major || (to.Major == kept.Major && to.Minor < kept.Minor);
         return isTooOld ? $"Cannot downgrade to {to}: the data already has storage version {kept}." : null;
     }

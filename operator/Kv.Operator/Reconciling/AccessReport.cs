@@ -7,23 +7,23 @@ namespace Kv.Operator.Reconciling;
 internal static class AccessReport
 {
     /// <summary>Whether the cluster serves clients while the operator can learn nothing from its members.</summary>
-    public static bool IsLockedOut(WantedCluster wanted, Observation seen)
+    public static bool IsLockedOut(DesiredCluster wanted, Observation seen)
     {
-        if (seen.Denial is null || seen.Found.Members is not null)
+        if (seen.Denial is null || seen.Observed.Members is not null)
             return false;
-        var scene = new Scene(wanted, seen.Found);
-        MemberScene[] voters =
+        var scene = new PlanContext(wanted, seen.Observed);
+        MemberContext[] voters =
             [.. scene.Members.Where(member => !scene.HasFormed || member.Record.Phase != MemberPhase.Joining)];
         return new Quorum(voters.Length, voters.Count(IsReady)).Holds;
     }
 
-    public static bool IsReady(MemberScene member) => member.Pod is { IsTerminating: false, ReadySince: not null };
+    public static bool IsReady(MemberContext member) => member.Pod is { IsTerminating: false, ReadySince: not null };
 
     /// <summary>Adds the denial to a step. Steps that need no access, such as recreating a pod, still run.</summary>
     public static Step Add(Step step, Observation seen, bool isLockedOut)
     {
         step = step with { IsLockedOut = isLockedOut };
-        if (seen.Denial is not { } denial || step.Wanted is not { IsPaused: false, Problem: null })
+        if (seen.Denial is not { } denial || step.Desired is not { IsPaused: false, Problem: null })
             return step;
         var denied = new ClusterAction.Blocked(Obstacle.AccessDenied, denial);
         return step.Action is ClusterAction.Nothing || (isLockedOut && step.Action.IsPassive)

@@ -16,7 +16,7 @@ public sealed class AdoptionProgress
 
     /// <summary>Returns the reason for the delay if the adoption has not advanced for a minute; otherwise null.
     /// </summary>
-    public string? Observe(Scene scene, Step step)
+    public string? Observe(PlanContext scene, Step step)
     {
         if (!scene.IsAdopting || step.Action is ClusterAction.Nothing or ClusterAction.Blocked)
         {

@@ -8,28 +8,28 @@ internal static class AdoptionReport
 {
     private const string Adopted = "Adopted";
 
-    public static KvAdoptionStatus? Make(Scene scene, KvAdoptionStatus? before)
+    public static KvAdoptionStatus? Make(PlanContext scene, KvAdoptionStatus? before)
     {
-        if (!scene.Wanted.Adopts)
+        if (!scene.Desired.Adopts)
             return null;
 
-        bool isListed = scene.Found.Members is not null;
+        bool isListed = scene.Observed.Members is not null;
         return new KvAdoptionStatus
         {
             Phase = PhaseOf(scene),
-            AdoptedAt = scene.Found.Record.AdoptedAt?.UtcDateTime,
+            AdoptedAt = scene.Observed.Record.AdoptedAt?.UtcDateTime,
             ForeignMembers = scene.IsAdopting && !isListed
                 ? before?.ForeignMembers
                 : [.. scene.Others.OrderBy(entry => entry.Id).Select(entry => Describe(scene, entry))],
         };
     }
 
-    public static string PhaseOf(Scene scene)
+    public static string PhaseOf(PlanContext scene)
     {
         if (!scene.IsAdopting)
             return Adopted;
-        bool isComplete = scene.HasFormed && scene.Ready.Count() >= scene.Wanted.Replicas;
-        return (isComplete, scene.Wanted.IsAdoptionFinal) switch
+        bool isComplete = scene.HasFormed && scene.Ready.Count() >= scene.Desired.Replicas;
+        return (isComplete, scene.Desired.IsAdoptionFinal) switch
         {
             (false, _) => "Joining",
             (true, false) => "AwaitingFinalize",
@@ -37,10 +37,10 @@ internal static class AdoptionReport
         };
     }
 
-    private static KvForeignMemberStatus Describe(Scene scene, MemberEntry entry) => new()
+    private static KvForeignMemberStatus Describe(PlanContext scene, MemberEntry entry) => new()
     {
         Id = StatusRecord.FormatId(entry.Id),
-        Name = entry.TheirName,
+        Name = entry.PublishedName,
         PeerUrl = entry.PeerUrl,
         Role = entry.IsLearner ? "Learner" : entry.Id == scene.LeaderId ? "Leader" : "Voter",
         Healthy = scene.IsHealthy(entry),

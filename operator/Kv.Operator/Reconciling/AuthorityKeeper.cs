@@ -12,7 +12,7 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
 {
     private const string MemoryKey = "authority owners";
 
-    public async Task KeepAsync(ClusterLayout layout, ClusterMemory memory, CancellationToken stop)
+    public async Task KeepAsync(ClusterLayout layout, ReconcileState memory, CancellationToken stop)
     {
         if (layout.Spec.Tls is not
             ({ Client.Issuer: CertificateIssuer.Operator } or { Peer.Issuer: CertificateIssuer.Operator }))

@@ -38,13 +38,13 @@ public sealed class ClusterAccess
     }
 
     /// <summary>Returns the message for the status. The next reconcile rereads the Secret.</summary>
-    public string OnDenied(ClusterLayout layout, MemberTrust? trust, string error)
+    public string OnDenied(ClusterLayout layout, TlsCredentials? trust, string error)
     {
         _readAt = default;
         return $"Authentication is enabled, and the operator was denied access ({error}). {Advice(layout, trust)}";
     }
 
-    private string Advice(ClusterLayout layout, MemberTrust? trust)
+    private string Advice(ClusterLayout layout, TlsCredentials? trust)
     {
         if (Login is { User: var generated } && GeneratedLogins.AreUsed(layout))
         {

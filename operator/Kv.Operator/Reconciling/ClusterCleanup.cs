@@ -39,18 +39,19 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         ClusterLayout layout, V1PersistentVolumeClaim claim, string? reasonToKeep, CancellationToken stop)
     {
         ClusterRecord record = StatusRecord.Read(layout.Cluster.Status ?? new KvClusterStatus());
-        VolumeFound volume = FoundReader.Read(claim, claim.GetLabel(Names.Member) ?? claim.Name(), layout.Uid);
+        ObservedVolume volume =
+            ObservedStateReader.Read(claim, claim.GetLabel(Names.Member) ?? claim.Name(), layout.Uid);
         if (volume.HoldsOtherThan(record.ClusterId))
             reasonToKeep ??= "it holds another cluster's data";
         if (reasonToKeep is null)
         {
             await client.DeleteAsync<V1PersistentVolumeClaim>(
-                claim.Name(), layout.Namespace, ClusterHands.Exactly(volume.Uid, volume.Version), stop);
+                claim.Name(), layout.Namespace, ClusterExecutor.Exactly(volume.Uid, volume.Version), stop);
             return new ClusterAction.DeleteVolume(
                 volume.Member, volume.Uid, volume.Version, "The cluster was deleted.");
         }
 
-        ClusterHands.Retain(layout, record, claim);
+        ClusterExecutor.Retain(layout, record, claim);
         await client.UpdateAsync(claim, stop);
         return new ClusterAction.RetainVolume(volume.Member, volume.Uid, $"It is kept because {reasonToKeep}.");
     }

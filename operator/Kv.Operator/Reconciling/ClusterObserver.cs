@@ -13,14 +13,14 @@ namespace Kv.Operator.Reconciling;
 public sealed class ClusterObserver(
     IClusterObjects objects,
     IKubernetesClient client,
-    IMemberCalls calls,
+    IMemberClient calls,
     NodeZones zones,
     TimeProvider clock)
 {
     public async Task<Observation> ObserveAsync(
         ClusterLayout layout,
-        WantedCluster wanted,
-        ClusterMemory memory,
+        DesiredCluster wanted,
+        ReconcileState memory,
         ClusterCertificates certificates,
         CancellationToken stop)
     {
@@ -34,7 +34,7 @@ public sealed class ClusterObserver(
         IReadOnlyList<MemberEndpoint> endpoints =
             wanted.IsDeleting ? [] : await EndpointsAsync(layout, pods, certificates.Trust, memory.Access, stop);
         (MemberReport[] reports, string? denial) = await AskAsync(endpoints, record.ClusterId, stop);
-        SourceLook? source = await new SourceReader(client, calls, memory.Access.Login)
+        SourceObservation? source = await new AdoptionSourceReader(client, calls, memory.Access.Login)
             .LookAsync(layout, wanted, record, reports, stop);
         if (source is not null)
         {
@@ -43,10 +43,10 @@ public sealed class ClusterObserver(
         }
 
         IReadOnlyList<MemberEntry>? members = MembersOf(layout, reports);
-        (IReadOnlyList<PodFound> podsFound, HashSet<string> stranded) = await FindAsync(layout, pods, volumes, stop);
-        VolumeFound[] volumesFound =
+        (IReadOnlyList<ObservedPod> podsFound, HashSet<string> stranded) = await FindAsync(layout, pods, volumes, stop);
+        ObservedVolume[] volumesFound =
         [
-            .. volumes.Select(claim => FoundReader.Read(claim, MemberOf(claim), layout.Uid))
+            .. volumes.Select(claim => ObservedStateReader.Read(claim, MemberOf(claim), layout.Uid))
                 .Select(volume => stranded.Contains(volume.Member) ? volume with { IsLost = true } : volume),
         ];
         bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < wanted.VolumeBytes);
@@ -55,7 +55,7 @@ public sealed class ClusterObserver(
 
         (RestoreSource? snapshot, string? problem) =
             await new SnapshotFinder(client).FindAsync(layout, record, wanted.Recovery, stop);
-        var found = new FoundCluster
+        var found = new ObservedCluster
         {
             Now = clock.GetUtcNow(),
             Record = record,
@@ -63,17 +63,17 @@ public sealed class ClusterObserver(
             Pods = [.. podsFound.Select(pod => memory.Crashes.Count(pod, clock.GetUtcNow()))],
             Volumes = volumesFound,
             Members = members,
-            Answers = CountLooks(reports, memory),
+            Answers = CountObservations(reports, memory),
             Alarms = await AlarmsAsync(endpoints, reports, stop),
             CanVolumesGrow = mustGrow && (await objects.CanGrowAsync(storageClass, stop) ?? true),
             ResizeRefusal = memory.ResizeRefusal(wanted.VolumeBytes, clock),
-            Source = source?.Found,
+            Source = source?.Observed,
             LeaderMoveFailures = memory.LeaderMoveFailures,
             CompactionFailure = memory.CompactionFailure,
             SnapshotProblem = problem,
             UpgradeSnapshot = await UpgradeSnapshots.FindAsync(client, layout, wanted, record, stop),
         };
-        found = found with { IsSnapshotTaken = await IsSnapshotTakenAsync(layout, wanted, found, stop) };
+        found = found with { IsSnapshotRunning = await IsSnapshotRunningAsync(layout, wanted, found, stop) };
         return new Observation(pods, volumes, endpoints, found)
         {
             Snapshot = snapshot,
@@ -116,10 +116,10 @@ public sealed class ClusterObserver(
     }
 
     /// <summary>Checked only when a defragmentation is due, because nothing else waits for snapshots.</summary>
-    private async Task<bool> IsSnapshotTakenAsync(
-        ClusterLayout layout, WantedCluster wanted, FoundCluster found, CancellationToken stop)
+    private async Task<bool> IsSnapshotRunningAsync(
+        ClusterLayout layout, DesiredCluster wanted, ObservedCluster found, CancellationToken stop)
     {
-        if (UpkeepRules.DueMember(new Scene(wanted, found)) is null)
+        if (MaintenanceRules.DueMember(new PlanContext(wanted, found)) is null)
             return false;
         IList<V1KvSnapshot> snapshots = await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: stop);
         return snapshots.Any(each => each.Spec.Cluster == layout.Name &&
@@ -127,17 +127,17 @@ public sealed class ClusterObserver(
     }
 
     /// <returns>The pods, and the members whose volumes no node can reach any more.</returns>
-    private async Task<(IReadOnlyList<PodFound> Pods, HashSet<string> Stranded)> FindAsync(
+    private async Task<(IReadOnlyList<ObservedPod> Pods, HashSet<string> Stranded)> FindAsync(
         ClusterLayout layout,
         List<V1Pod> pods,
         List<V1PersistentVolumeClaim> volumes,
         CancellationToken stop)
     {
-        var found = new List<PodFound>();
+        var found = new List<ObservedPod>();
         var stranded = new HashSet<string>();
         foreach (V1Pod pod in pods)
         {
-            PodFound read = FoundReader.Read(pod, pod.Name(), layout.Uid) with
+            ObservedPod read = ObservedStateReader.Read(pod, pod.Name(), layout.Uid) with
             {
                 Node = pod.Spec.NodeName ?? "",
                 Zone = await zones.OfAsync(pod, stop),
@@ -155,7 +155,7 @@ public sealed class ClusterObserver(
                 stranded.Add(read.Member);
             found.Add(isStranded is not null ? read : read with
             {
-                TroubleText = $"{read.TroubleText} (the operator lacks permission to look up the volume's node)",
+                ProblemText = $"{read.ProblemText} (the operator lacks permission to look up the volume's node)",
             });
         }
 
@@ -189,7 +189,8 @@ public sealed class ClusterObserver(
     }
 
     private async Task<List<MemberEndpoint>> EndpointsAsync(
-        ClusterLayout layout, IEnumerable<V1Pod> pods, MemberTrust? trust, ClusterAccess access, CancellationToken stop)
+        ClusterLayout layout, IEnumerable<V1Pod> pods, TlsCredentials? trust, ClusterAccess access,
+        CancellationToken stop)
     {
         await access.RefreshAsync(client, layout, clock.GetUtcNow(), stop);
         if (layout.HasClientTls && trust is null)
@@ -222,15 +223,15 @@ public sealed class ClusterObserver(
             {
                 IsLearner = line.IsLearner,
                 HasStarted = line.Name.Length > 0,
-                TheirName = line.Name,
+                PublishedName = line.Name,
                 OtherPeerUrls = line.OtherPeerUrls,
             })
             .ToArray();
 
-    private static string NameOf(ClusterLayout layout, MemberLine line) =>
-        layout.MemberAt(line.PeerUrl) ?? SourceReader.NameOf(line.Id);
+    private static string NameOf(ClusterLayout layout, MemberListItem line) =>
+        layout.MemberAt(line.PeerUrl) ?? AdoptionSourceReader.NameOf(line.Id);
 
-    private async Task<IReadOnlyList<AlarmFound>> AlarmsAsync(
+    private async Task<IReadOnlyList<ObservedAlarm>> AlarmsAsync(
         IEnumerable<MemberEndpoint> endpoints,
         MemberReport[] reports,
         CancellationToken stop)
@@ -244,16 +245,16 @@ public sealed class ClusterObserver(
         return await calls.ListAlarmsAsync(endpoint, stop);
     }
 
-    private MemberAnswer[] CountLooks(MemberReport[] reports, ClusterMemory memory)
+    private ObservedMemberStatus[] CountObservations(MemberReport[] reports, ReconcileState memory)
     {
         ulong furthest = reports.Length == 0 ? 0 : reports.Max(report => report.Answer.RaftIndex);
         return
         [
             .. reports.Select(report => report.Answer with
             {
-                CaughtUpLooks = memory.CountCaughtUp(
+                CaughtUpObservations = memory.CountCaughtUp(
                     report.Answer.Id,
-                    report.Answer.LeaderId != 0 && furthest <= report.Answer.AppliedIndex + Scene.LagMax,
+                    report.Answer.LeaderId != 0 && furthest <= report.Answer.AppliedIndex + PlanContext.LagMax,
                     clock),
             }),
         ];

@@ -16,21 +16,21 @@ namespace Kv.Operator.Reconciling;
 public sealed class ClusterReconciler(
     IKubernetesClient client,
     IClusterObjects cached,
-    IMemberCalls calls,
-    IClusterTrust trust,
+    IMemberClient calls,
+    ICertificateManager trust,
     IClusterEvents events,
     OperatorDefaults defaults,
     TimeProvider clock)
 {
-    private readonly ConcurrentDictionary<string, ClusterMemory> _memories = new();
+    private readonly ConcurrentDictionary<string, ReconcileState> _memories = new();
     private readonly LiveObjects _live = new(client);
-    private readonly ClusterHands _hands = new(client, calls);
-    private readonly SharedObjectsKeeper _keeper = new(client);
+    private readonly ClusterExecutor _hands = new(client, calls);
+    private readonly SharedObjectsReconciler _keeper = new(client);
     private readonly AuthorityKeeper _authority = new(client, cached);
     private readonly NodeZones _zones = new(client, clock);
 
     /// <summary>The planner's timeouts. Tests shorten them.</summary>
-    public PlanTimes Times { get; init; } = new();
+    public PlanTimeouts Times { get; init; } = new();
 
     /// <summary>How often the members of a fully reconciled cluster are polled.</summary>
     public TimeSpan Heartbeat { get; init; } = TimeSpan.FromSeconds(10);
@@ -80,9 +80,9 @@ public sealed class ClusterReconciler(
         if (!needsFinalizer && cluster.HasFinalizer(Names.Finalizer) && cluster.DeletionTimestamp() is null)
             cluster = await DropFinalizerAsync(cluster, stop);
 
-        ClusterMemory memory = MemoryOf(cluster);
+        ReconcileState memory = MemoryOf(cluster);
         var layout = new ClusterLayout(cluster, defaults);
-        WantedCluster wanted = WantedReader.Read(layout, Times) with { NeedsFinalizer = needsFinalizer };
+        DesiredCluster wanted = DesiredStateReader.Read(layout, Times) with { NeedsFinalizer = needsFinalizer };
         (ClusterAction? obstacle, ClusterCertificates? certificates) =
             await PrepareAsync(objects, layout, wanted, memory, stop);
         var observer = new ClusterObserver(objects, client, calls, _zones, clock);
@@ -91,16 +91,16 @@ public sealed class ClusterReconciler(
 
         // Members that deny the operator access are not down, so this time must not count towards their replacement.
         bool isLockedOut = AccessReport.IsLockedOut(wanted, seen);
-        ClusterRecord record = isLockedOut ? seen.Found.Record : RecordTimers.Refresh(wanted, seen.Found);
-        FoundCluster found = seen.Found with { Record = record };
+        ClusterRecord record = isLockedOut ? seen.Observed.Record : RecordTimers.Refresh(wanted, seen.Observed);
+        ObservedCluster found = seen.Observed with { Record = record };
         Step step = AccessReport.Add(PlanStep(wanted, found, obstacle, certificates is null), seen, isLockedOut);
-        step = step with { AdoptionDelay = memory.Adoption.Observe(new Scene(wanted, found), step) };
+        step = step with { AdoptionDelay = memory.Adoption.Observe(new PlanContext(wanted, found), step) };
 
         if (!step.Action.IsPassive && !mayAct)
             return step.Action;
 
-        record = step.Action.Intend(record, found.Now);
-        return await ActAsync(layout, seen with { Found = found }, record, memory, step, stop);
+        record = step.Action.RecordIntent(record, found.Now);
+        return await ActAsync(layout, seen with { Observed = found }, record, memory, step, stop);
     }
 
     /// <summary>Earlier versions of the operator put the finalizer on every cluster.</summary>
@@ -123,7 +123,7 @@ public sealed class ClusterReconciler(
         ClusterLayout layout,
         Observation seen,
         ClusterRecord record,
-        ClusterMemory memory,
+        ReconcileState memory,
         Step step,
         CancellationToken stop)
     {
@@ -136,7 +136,7 @@ public sealed class ClusterReconciler(
         if (!wasRefused)
         {
             layout = await ReportAsync(layout, seen, record, step, stop);
-            Tell(layout.Cluster, memory, step);
+            PublishEvent(layout.Cluster, memory, step);
         }
 
         try
@@ -146,7 +146,7 @@ public sealed class ClusterReconciler(
                 await _hands.DoAsync(layout, seen, memory, step.Action, stop);
                 memory.Adoption.Refusal = null;
                 ReconcileSpan.AddEvent(EventReasons.Of(step.Action), EventText.Of(step.Action));
-                ClusterRecord concluded = step.Action.Conclude(record, seen.Found.Now);
+                ClusterRecord concluded = step.Action.RecordResult(record, seen.Observed.Now);
                 if (!ReferenceEquals(concluded, record))
                     await ReportAsync(layout, seen, concluded, step, stop);
             }
@@ -170,9 +170,9 @@ public sealed class ClusterReconciler(
         catch (KubernetesException refused) when (IsRefusal(refused))
         {
             memory.Refused = step.Action;
-            step = BlockedBy(step.Wanted, BlockOf(refused));
+            step = BlockedBy(step.Desired, BlockOf(refused));
             layout = await ReportAsync(layout, seen, record, step, stop);
-            Tell(layout.Cluster, memory, step);
+            PublishEvent(layout.Cluster, memory, step);
             return step.Action;
         }
     }
@@ -187,7 +187,7 @@ public sealed class ClusterReconciler(
         refused.IsForbidden || refused.IsServerFault ? Obstacle.NotAllowed : Obstacle.InvalidSpec,
         $"The API server rejected an object of this cluster: {refused.Status.Message}");
 
-    private static Step BlockedBy(WantedCluster wanted, ClusterAction obstacle) => obstacle switch
+    private static Step BlockedBy(DesiredCluster wanted, ClusterAction obstacle) => obstacle switch
     {
         ClusterAction.Blocked { Obstacle: Obstacle.InvalidSpec } =>
             new Step(wanted with { Problem = obstacle.Why }, "specification", obstacle),
@@ -199,7 +199,7 @@ public sealed class ClusterReconciler(
     /// is still maintained, and the problem is reported when there is nothing else to do.</summary>
     /// <param name="isBlind">Whether missing certificates prevented querying the members. If so, that problem is
     /// reported instead of a wait.</param>
-    private static Step PlanStep(WantedCluster wanted, FoundCluster found, ClusterAction? obstacle, bool isBlind)
+    private static Step PlanStep(DesiredCluster wanted, ObservedCluster found, ClusterAction? obstacle, bool isBlind)
     {
         if (obstacle is not null && found.Record.ClusterId == 0)
             return BlockedBy(wanted, obstacle);
@@ -211,10 +211,10 @@ public sealed class ClusterReconciler(
         bool isIdle = action is ClusterAction.Nothing || (isBlind && action.IsPassive);
         return isIdle
             ? blocked
-            : new Step(blocked.Wanted, rule, action) { Beside = obstacle as ClusterAction.Blocked };
+            : new Step(blocked.Desired, rule, action) { Beside = obstacle as ClusterAction.Blocked };
     }
 
-    private static bool IsTouched(WantedCluster wanted) =>
+    private static bool IsTouched(DesiredCluster wanted) =>
         wanted is { IsDeleting: false, IsPaused: false, Problem: null };
 
     /// <summary>Reconciles Services and certificates before anything that needs them.</summary>
@@ -223,8 +223,8 @@ public sealed class ClusterReconciler(
     private async Task<(ClusterAction? Obstacle, ClusterCertificates? Certificates)> PrepareAsync(
         IClusterObjects objects,
         ClusterLayout layout,
-        WantedCluster wanted,
-        ClusterMemory memory,
+        DesiredCluster wanted,
+        ReconcileState memory,
         CancellationToken stop)
     {
         if (wanted.IsDeleting)
@@ -298,7 +298,7 @@ public sealed class ClusterReconciler(
     private static string? OpenMessageOf(KvClusterStatus? status) =>
         status?.Conditions?.FirstOrDefault(each => each is { Type: "Open", Status: "True" })?.Message;
 
-    private void Tell(V1KvCluster cluster, ClusterMemory memory, Step step)
+    private void PublishEvent(V1KvCluster cluster, ReconcileState memory, Step step)
     {
         bool isSilent = step.Action is ClusterAction.Nothing or ClusterAction.Wait;
         string reason = EventReasons.Of(step.Action);
@@ -314,17 +314,17 @@ public sealed class ClusterReconciler(
     }
 
     private TimeSpan PauseBeforeNext(string key, ClusterAction.Wait wait) =>
-        _memories.TryGetValue(key, out ClusterMemory? memory)
+        _memories.TryGetValue(key, out ReconcileState? memory)
             ? memory.PauseBeforeNext(wait.Why, wait.Recheck)
             : wait.Recheck;
 
     /// <summary>A KvCluster that is recreated under the same name starts with fresh state.</summary>
-    private ClusterMemory MemoryOf(V1KvCluster cluster)
+    private ReconcileState MemoryOf(V1KvCluster cluster)
     {
         string key = $"{cluster.Namespace()}/{cluster.Name()}";
         return _memories.AddOrUpdate(
             key,
-            _ => new ClusterMemory { Uid = cluster.Uid() },
-            (_, known) => known.Uid == cluster.Uid() ? known : new ClusterMemory { Uid = cluster.Uid() });
+            _ => new ReconcileState { Uid = cluster.Uid() },
+            (_, known) => known.Uid == cluster.Uid() ? known : new ReconcileState { Uid = cluster.Uid() });
     }
 }

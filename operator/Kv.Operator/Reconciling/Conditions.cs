@@ -64,19 +64,20 @@ public static class Conditions
     /// <summary>Maps a planning rule to its condition reason or phase.</summary>
     public static string ReasonOf(string rule) => Reasons.GetValueOrDefault(rule, AllAsWanted);
 
-    public static void Write(ClusterLayout layout, Scene scene, Step step, Exposure exposure, KvClusterStatus status)
+    public static void Write(
+        ClusterLayout layout, PlanContext scene, Step step, Exposure exposure, KvClusterStatus status)
     {
         var writer = new Writer(layout.Cluster.Generation(), scene.Now, status.Conditions ?? []);
         var blocked = step.Action as ClusterAction.Blocked;
-        bool isDone = step.Action is ClusterAction.Nothing && !scene.Wanted.IsPaused;
+        bool isDone = step.Action is ClusterAction.Nothing && !scene.Desired.IsPaused;
 
-        writer.Set("SpecValid", scene.Wanted.Problem is null, scene.Wanted.Problem is null ? "Valid" : "InvalidSpec",
-            scene.Wanted.Problem ?? "");
-        writer.Set("Paused", scene.Wanted.IsPaused, scene.Wanted.IsPaused ? "Paused" : "NotPaused", "");
+        writer.Set("SpecValid", scene.Desired.Problem is null, scene.Desired.Problem is null ? "Valid" : "InvalidSpec",
+            scene.Desired.Problem ?? "");
+        writer.Set("Paused", scene.Desired.IsPaused, scene.Desired.IsPaused ? "Paused" : "NotPaused", "");
         Available(writer, scene, step);
         writer.Set("Ready", isDone, isDone ? AllAsWanted : blocked?.Obstacle.ToString() ?? ReasonOf(step.Rule),
             isDone ? "" : step.Message);
-        bool isMoving = !isDone && blocked is null && !scene.Wanted.IsPaused;
+        bool isMoving = !isDone && blocked is null && !scene.Desired.IsPaused;
         writer.Set("Progressing", isMoving,
             isMoving || blocked is null ? ReasonOf(step.Rule) : blocked.Obstacle.ToString(), step.Message);
         Degraded(writer, scene, blocked ?? step.Beside, step.AdoptionDelay);
@@ -92,7 +93,7 @@ public static class Conditions
     private static IEnumerable<V1Condition> OfSchedules(KvClusterStatus status) =>
         (status.Conditions ?? []).Where(condition => condition.Type == SchedulePlan.ConditionType);
 
-    private static void Available(Writer writer, Scene scene, Step step)
+    private static void Available(Writer writer, PlanContext scene, Step step)
     {
         Quorum quorum = scene.Quorum;
         if (quorum.Holds || (step.IsLockedOut && scene.HasFormed))
@@ -103,13 +104,14 @@ public static class Conditions
         }
 
         // A cluster being recovered from a snapshot was available before, so report an outage rather than Forming.
-        string reason = !scene.HasFormed && scene.Found.Record.Recovery is null
+        string reason = !scene.HasFormed && scene.Observed.Record.Recovery is null
             ? "Forming"
             : step.Action is ClusterAction.Blocked { Obstacle: Obstacle.DataLost } ? "DataLost" : "QuorumLost";
         writer.Set("Available", false, reason, step.Message);
     }
 
-    private static void Degraded(Writer writer, Scene scene, ClusterAction.Blocked? blocked, string? adoptionDelay)
+    private static void Degraded(
+        Writer writer, PlanContext scene, ClusterAction.Blocked? blocked, string? adoptionDelay)
     {
         if (blocked is not null && blocked.Obstacle != Obstacle.InvalidSpec)
         {
@@ -117,8 +119,9 @@ public static class Conditions
             return;
         }
 
-        MemberScene? troubled = scene.Members.FirstOrDefault(member => member.Pod is { Trouble: not PodTrouble.None });
-        MemberScene? silent = scene.Ready.FirstOrDefault(member => !member.IsHealthy);
+        MemberContext? troubled =
+            scene.Members.FirstOrDefault(member => member.Pod is { Trouble: not PodProblem.None });
+        MemberContext? silent = scene.Ready.FirstOrDefault(member => !member.IsHealthy);
         if (troubled is not null)
             writer.Set("Degraded", true, $"Pod{troubled.Pod!.Trouble}", NotRunning(troubled.Pod));
         else if (silent is not null)
@@ -129,38 +132,38 @@ public static class Conditions
             writer.Set("Degraded", false, "AllMembersServe", "");
     }
 
-    private static string NotRunning(PodFound pod) => $"Pod {pod.Member} is not running: {pod.TroubleText}";
+    private static string NotRunning(ObservedPod pod) => $"Pod {pod.Member} is not running: {pod.ProblemText}";
 
-    private static void Updated(Writer writer, Scene scene)
+    private static void Updated(Writer writer, PlanContext scene)
     {
         string[] outdated = [.. scene.Members.Where(member => member.IsOutdated).Select(member => member.Name)];
         writer.Set("MembersUpdated", outdated.Length == 0, outdated.Length == 0 ? "AllUpdated" : "Outdated",
             outdated.Length == 0 ? "" : $"These members still have outdated settings: {string.Join(", ", outdated)}.");
     }
 
-    private static void Storage(Writer writer, Scene scene)
+    private static void Storage(Writer writer, PlanContext scene)
     {
-        MemberScene? small = scene.Ready.FirstOrDefault(member =>
-            member.Volume is { } volume && volume.RequestedBytes < scene.Wanted.VolumeBytes);
-        MemberScene? growing = scene.Ready.FirstOrDefault(member =>
+        MemberContext? small = scene.Ready.FirstOrDefault(member =>
+            member.Volume is { } volume && volume.RequestedBytes < scene.Desired.VolumeBytes);
+        MemberContext? growing = scene.Ready.FirstOrDefault(member =>
             member.Volume is { } volume && VolumeRules.IsGrowing(scene, volume));
         string? oversized = VolumeRules.DescribeOversized(scene);
-        MemberScene? lost = scene.Ready.FirstOrDefault(member => !member.HasData);
+        MemberContext? lost = scene.Ready.FirstOrDefault(member => !member.HasData);
         if (lost is not null)
             writer.Set("StorageReady", false, "VolumeLost", $"The volume of {lost.Name} is lost or being deleted.");
-        else if (small is not null && !scene.Found.CanVolumesGrow)
+        else if (small is not null && !scene.Observed.CanVolumesGrow)
             writer.Set("StorageReady", false, "CannotGrow", "The storage class does not allow volume expansion.");
         else if (small is not null || growing is not null)
-            writer.Set("StorageReady", false, "Growing", (growing?.Volume!.TroubleText ?? "").Trim());
-        else if (oversized is not null && scene.Wanted.Problem is null)
+            writer.Set("StorageReady", false, "Growing", (growing?.Volume!.ProblemText ?? "").Trim());
+        else if (oversized is not null && scene.Desired.Problem is null)
             writer.Set("StorageReady", false, "CannotShrink", oversized);
         else
             writer.Set("StorageReady", true, "AllBound", "");
     }
 
-    private static void Adoption(Writer writer, Scene scene)
+    private static void Adoption(Writer writer, PlanContext scene)
     {
-        if (!scene.Wanted.Adopts)
+        if (!scene.Desired.Adopts)
             return;
         string phase = AdoptionReport.PhaseOf(scene);
         string text = phase == "AwaitingFinalize"

@@ -10,7 +10,7 @@ public sealed class CrashWindow
 
     private readonly List<(string Pod, int Total, DateTimeOffset LastSeen)> _samples = [];
 
-    public PodFound Count(PodFound pod, DateTimeOffset now)
+    public ObservedPod Count(ObservedPod pod, DateTimeOffset now)
     {
         bool startsOver = pod.ReadySince is not null || pod.HasExternalFault;
         _samples.RemoveAll(sample => now - sample.LastSeen > Length ||

@@ -11,10 +11,10 @@ internal sealed class NodeHealth(IKubernetesClient client, TimeProvider clock)
 
     public static DateTimeOffset? DownSince(V1Node node) =>
         node.Status?.Conditions?.FirstOrDefault(each => each is { Type: "Ready", Status: not "True" }) is { } down
-            ? FoundReader.TimeOf(down.LastTransitionTime)
+            ? ObservedStateReader.TimeOf(down.LastTransitionTime)
             : null;
 
-    public async Task<DateTimeOffset?> DownSinceAsync(PodFound found, V1Pod pod, CancellationToken stop)
+    public async Task<DateTimeOffset?> DownSinceAsync(ObservedPod found, V1Pod pod, CancellationToken stop)
     {
         if (found is { Node: "" } or { IsTerminating: false, ReadySince: not null })
             return null;
@@ -22,7 +22,7 @@ internal sealed class NodeHealth(IKubernetesClient client, TimeProvider clock)
             return DownSince(node);
 
         // Without a Node to read, the only sign is a pod that outlives its grace period.
-        DateTimeOffset due = FoundReader.TimeOf(pod.DeletionTimestamp());
+        DateTimeOffset due = ObservedStateReader.TimeOf(pod.DeletionTimestamp());
         return found.IsTerminating && clock.GetUtcNow() - due >= TerminationSlack ? due : null;
     }
 

@@ -10,7 +10,7 @@ public sealed record Observation(
     IReadOnlyList<V1Pod> Pods,
     IReadOnlyList<V1PersistentVolumeClaim> Volumes,
     IReadOnlyList<MemberEndpoint> Endpoints,
-    FoundCluster Found)
+    ObservedCluster Observed)
 {
     /// <summary>The snapshot from which the first member is restored; null if it starts empty.</summary>
     public RestoreSource? Snapshot { get; init; }
@@ -30,9 +30,9 @@ public sealed record Observation(
     public MemberEndpoint? EndpointOf(string member) => Endpoints.FirstOrDefault(each => each.Member == member);
 
     /// <summary>The endpoint to send changes to: a member that reaches a quorum, preferably the leader.</summary>
-    public MemberEndpoint? Spokesman()
+    public MemberEndpoint? PreferredEndpoint()
     {
-        MemberAnswer? answer = Found.Answers
+        ObservedMemberStatus? answer = Observed.Answers
             .Where(answer => answer.ServesReads && EndpointOf(answer.Member) is not null)
             .OrderByDescending(answer => answer.LeaderId == answer.Id)
             .FirstOrDefault();

@@ -14,7 +14,7 @@ public static class StatusReport
     public static KvClusterStatus Make(ClusterLayout layout, Observation seen, ClusterRecord record, Step step)
     {
         KvClusterStatus status = KubernetesJson.Clone(layout.Cluster.Status ?? new KvClusterStatus());
-        var scene = new Scene(step.Wanted, seen.Found with { Record = record });
+        var scene = new PlanContext(step.Desired, seen.Observed with { Record = record });
         StatusRecord.Write(record, status);
         foreach (KvMemberStatus line in status.Members!)
         {
@@ -33,7 +33,7 @@ public static class StatusReport
         status.Version = OldestOf(status.Members.Select(line => line.Version)) ?? status.Version;
         status.DataVersion = OldestOf(scene.Members.Select(member => member.Answer?.DataVersion)) ?? status.DataVersion;
         status.Upgrade = UpgradeOf(layout, scene, status.Version);
-        status.DefaultQuota = step.Wanted.Problem is null
+        status.DefaultQuota = step.Desired.Problem is null
             ? QuotaOf(layout, seen, status.DefaultQuota)
             : status.DefaultQuota;
         status.CertificatesExpireAt = seen.CertificatesEndAt?.UtcDateTime ?? status.CertificatesExpireAt;
@@ -43,7 +43,7 @@ public static class StatusReport
         status.Leader = scene.Members.FirstOrDefault(member => member.IsLeader)?.Name;
         status.Phase = PhaseOf(scene, step);
         status.Message = step.Message;
-        status.Operation = OperationOf(step, status.Operation, seen.Found.Now);
+        status.Operation = OperationOf(step, status.Operation, seen.Observed.Now);
         Conditions.Write(layout, scene, step, Exposure.Of(layout, seen), status);
         return status;
     }
@@ -51,9 +51,9 @@ public static class StatusReport
     public static bool AreEqual(KvClusterStatus? left, KvClusterStatus right) =>
         left is not null && KubernetesJson.Serialize(left) == KubernetesJson.Serialize(right);
 
-    private static void Describe(KvMemberStatus line, Scene scene, Observation seen)
+    private static void Describe(KvMemberStatus line, PlanContext scene, Observation seen)
     {
-        MemberScene member = scene.Members.First(member => member.Name == line.Name);
+        MemberContext member = scene.Members.First(member => member.Name == line.Name);
         V1Pod? pod = seen.Pods.FirstOrDefault(pod => pod.Name() == line.Name);
         line.Id = member.Entry is { } entry ? StatusRecord.FormatId(entry.Id) : line.Id;
         line.Healthy = member.IsHealthy;
@@ -75,8 +75,8 @@ public static class StatusReport
         line.DbSizeInUse = Roughly(line.DbSizeInUse, answer.StoreInUseBytes);
     }
 
-    private static IEnumerable<string> AlarmsOf(MemberScene member, Observation seen) =>
-        seen.Found.Alarms.Where(alarm => alarm.MemberId == member.Entry?.Id)
+    private static IEnumerable<string> AlarmsOf(MemberContext member, Observation seen) =>
+        seen.Observed.Alarms.Where(alarm => alarm.MemberId == member.Entry?.Id)
             .Select(alarm => alarm.Kind.ToString()).Distinct().Order(StringComparer.Ordinal);
 
     /// <summary>Ignores small changes, so that client writes do not cause constant status updates.</summary>
@@ -85,7 +85,7 @@ public static class StatusReport
 
     /// <summary>Computes status.image, the fallback if the spec names no image. It changes only once all members run
     /// the new image, so reverting the spec is enough to roll back a bad one.</summary>
-    private static string? ImageOf(ClusterLayout layout, Scene scene, string? before)
+    private static string? ImageOf(ClusterLayout layout, PlanContext scene, string? before)
     {
         bool isNamed = layout.Spec.Image is not null || layout.Spec.Version is not null;
         bool isSettled = scene.HasFormed &&
@@ -98,30 +98,31 @@ public static class StatusReport
         versions.Where(version => !string.IsNullOrEmpty(version))
             .MinBy(version => Version.TryParse(version!.Split('-')[0], out Version? parsed) ? parsed : new Version());
 
-    private static KvUpgradeStatus? UpgradeOf(ClusterLayout layout, Scene scene, string? from)
+    private static KvUpgradeStatus? UpgradeOf(ClusterLayout layout, PlanContext scene, string? from)
     {
         if (layout.AwaitsSnapshot)
             return new KvUpgradeStatus { From = from, To = layout.Upgrade!.To };
-        bool isUnderWay = scene.Wanted.Version is { } to && VersionSteps.Parse(from) is { } oldest && oldest != to &&
+        bool isUnderWay = scene.Desired.Version is { } to && VersionSteps.Parse(from) is { } oldest && oldest != to &&
             scene.Members.Any(member => member.IsOutdated || member.Answer is null);
-        return isUnderWay ? new KvUpgradeStatus { From = from, To = scene.Wanted.Version!.ToString() } : null;
+        return isUnderWay ? new KvUpgradeStatus { From = from, To = scene.Desired.Version!.ToString() } : null;
     }
 
     private static long? QuotaOf(ClusterLayout layout, Observation seen, long? before)
     {
         if (layout.Spec.Storage.Quota is not null)
             return null;
-        VolumeFound[] volumes = [.. seen.Found.Volumes.Where(volume => volume is { IsOurs: true, IsRetained: false })];
+        ObservedVolume[] volumes =
+            [.. seen.Observed.Volumes.Where(volume => volume is { IsOurs: true, IsRetained: false })];
         bool haveGrown = volumes.All(volume => volume.CapacityBytes >= layout.VolumeBytes);
         return before is null || (haveGrown && volumes.Length > 0)
             ? Math.Max(before ?? 0, ClusterLayout.DefaultQuotaOf(layout.VolumeBytes)) // volumes do not shrink
             : before;
     }
 
-    private static string PhaseOf(Scene scene, Step step) => (step.Action, scene) switch
+    private static string PhaseOf(PlanContext scene, Step step) => (step.Action, scene) switch
     {
-        _ when scene.Wanted.IsDeleting => "Deleting",
-        _ when scene.Wanted.IsPaused => "Paused",
+        _ when scene.Desired.IsDeleting => "Deleting",
+        _ when scene.Desired.IsPaused => "Paused",
         (ClusterAction.Blocked { Obstacle: Obstacle.InvalidSpec }, _) => "Invalid",
         (_, { HasFormed: false }) => "Forming",
         (_, { Quorum.Holds: false }) when !step.IsLockedOut => "Unavailable",
@@ -142,7 +143,7 @@ public static class StatusReport
 }
 
 /// <summary>The result of one planning run: the desired state, the rule that matched, and its action.</summary>
-public sealed record Step(WantedCluster Wanted, string Rule, ClusterAction Action)
+public sealed record Step(DesiredCluster Desired, string Rule, ClusterAction Action)
 {
     /// <summary>A problem that blocks something other than this action, if any.</summary>
     public ClusterAction.Blocked? Beside { get; init; }

@@ -17,10 +17,10 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
     /// <summary>Whether a pending pod's volume is permanently unreachable from all nodes; null if the operator lacks
     /// permission to check. If its nodes exist but are all down, also returns since when.</summary>
     public async Task<(bool? IsStranded, DateTimeOffset? DownSince)> FindAsync(
-        PodFound found, V1Pod pod, V1PersistentVolumeClaim? claim, CancellationToken stop)
+        ObservedPod found, V1Pod pod, V1PersistentVolumeClaim? claim, CancellationToken stop)
     {
         V1PodCondition? scheduled = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
-        bool isInDoubt = found.Trouble == PodTrouble.Unschedulable && claim?.Spec.VolumeName is { Length: > 0 } &&
+        bool isInDoubt = found.Trouble == PodProblem.Unschedulable && claim?.Spec.VolumeName is { Length: > 0 } &&
             scheduled?.LastTransitionTime is { } since && clock.GetUtcNow().UtcDateTime - since >= Patience;
         if (!isInDoubt)
             return (false, null);

@@ -11,16 +11,16 @@ internal static class UnboundVolumes
     private const string DefaultClass = "storageclass.kubernetes.io/is-default-class";
 
     /// <summary>Returns the pod with the cause added to its problem description.</summary>
-    public static async Task<PodFound> ExplainAsync(
-        PodFound pod, V1PersistentVolumeClaim? claim, IKubernetesClient client, CancellationToken stop)
+    public static async Task<ObservedPod> ExplainAsync(
+        ObservedPod pod, V1PersistentVolumeClaim? claim, IKubernetesClient client, CancellationToken stop)
     {
-        bool isWaiting = pod.Trouble == PodTrouble.Unschedulable && claim is not null &&
+        bool isWaiting = pod.Trouble == PodProblem.Unschedulable && claim is not null &&
             string.IsNullOrEmpty(claim.Spec.VolumeName);
         if (!isWaiting)
             return pod;
 
         string? missing = await MissingAsync(claim!.Spec.StorageClassName, client, stop);
-        return missing is null ? pod : pod with { TroubleText = $"{pod.TroubleText} ({missing})" };
+        return missing is null ? pod : pod with { ProblemText = $"{pod.ProblemText} ({missing})" };
     }
 
     private static async Task<string?> MissingAsync(

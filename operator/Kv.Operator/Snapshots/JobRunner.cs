@@ -26,17 +26,17 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         }
     }
 
-    public async Task<JobAnswer> ReadAsync(V1Job job, CancellationToken stop)
+    public async Task<JobResult> ReadAsync(V1Job job, CancellationToken stop)
     {
         IList<V1Pod> pods =
             await client.ListAsync<V1Pod>(job.Namespace(), $"{SnapshotNames.JobLabel}={job.Name()}", stop);
         IList<Corev1Event> warnings = await ListWarningsAsync(job, stop);
         bool isStarting = clock.GetUtcNow().UtcDateTime - job.CreationTimestamp() < StartGrace;
-        return JobAnswer.Of(pods, job, isStarting ? [] : warnings);
+        return JobResult.Of(pods, job, isStarting ? [] : warnings);
     }
 
     /// <summary>Deletes a failed pod that a sidecar keeps running, so that the Job makes its next attempt.</summary>
-    public async Task RetryAsync(JobAnswer answer, CancellationToken stop)
+    public async Task RetryAsync(JobResult answer, CancellationToken stop)
     {
         if (answer.LingeringPod is { } pod)
             await client.DeleteAsync(pod, stop);

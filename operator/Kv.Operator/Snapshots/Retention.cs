@@ -22,7 +22,7 @@ public static class Retention
         if (retention is null or { KeepLast: null, KeepFor: null })
             return [.. failed];
 
-        DateTime? oldest = SpanText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
+        DateTime? oldest = DurationText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
         IEnumerable<V1KvSnapshot> good = over.Where(SnapshotReport.IsGood)
             .Skip(Math.Max(1, retention.KeepLast ?? 1))
             .Where(each => oldest is null || TimeOf(each) < oldest);

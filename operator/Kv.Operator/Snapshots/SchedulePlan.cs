@@ -74,7 +74,7 @@ internal sealed record SchedulePlan(
             condition.Judge(snapshots, status.LastSuccess, staleAt),
             [
                 .. snapshots.Where(each =>
-                    each.DeletionTimestamp() is null && SnapshotReport.IsMisplaced(each, spec.Destination)),
+                    each.DeletionTimestamp() is null && SnapshotReport.HasOutdatedDestination(each, spec.Destination)),
             ],
             [.. expired],
             TimeSpan.FromTicks(Math.Clamp(recheck.Ticks, RecheckMin.Ticks, RecheckMax.Ticks)));
@@ -85,7 +85,7 @@ internal sealed record SchedulePlan(
     private static string? CurrentOf(
         KvScheduleStatus before, IReadOnlyList<V1KvSnapshot> snapshots, SnapshotDestination destination) =>
         snapshots.FirstOrDefault(each => each.Name() == before.Current) is { } current &&
-        !SnapshotReport.IsMisplaced(current, destination) &&
+        !SnapshotReport.HasOutdatedDestination(current, destination) &&
         (SnapshotReport.IsOver(current) || current.DeletionTimestamp() is not null)
             ? null
             : before.Current;
@@ -117,7 +117,7 @@ internal sealed record SchedulePlan(
     {
         foreach (string? text in new[] { spec.Deadline, spec.Retention?.KeepFor })
         {
-            if (text is not null && SpanText.Parse(text) is null)
+            if (text is not null && DurationText.Parse(text) is null)
                 throw new FormatException($"'{text}' is not a duration such as 90m, 12h or 30d");
         }
     }

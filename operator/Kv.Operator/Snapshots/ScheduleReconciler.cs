@@ -54,7 +54,7 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
             return [];
         IList<V1KvCluster> clusters =
             await client.ListAsync<V1KvCluster>(cluster.Namespace(), cancellationToken: stop);
-        return [.. snapshots.Where(each => !clusters.Any(reader => SnapshotReaders.IsReadBy(reader, each)))];
+        return [.. snapshots.Where(each => !clusters.Any(reader => SnapshotUsage.IsReadBy(reader, each)))];
     }
 
     private async Task DeleteAsync(

@@ -19,7 +19,7 @@ public sealed class SnapshotCleanup(
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan BetweenJobs = TimeSpan.FromMinutes(10);
 
-    private readonly SnapshotObstacles _obstacles = new(client);
+    private readonly SnapshotPrerequisites _obstacles = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
     /// <returns>When to check the Job again; null if it is finished or is of another kind.</returns>
@@ -27,9 +27,9 @@ public sealed class SnapshotCleanup(
     {
         if (job.DeletionTimestamp() is not null || SnapshotOf(job) is not { } snapshot)
             return null;
-        string location = SnapshotSite.Of(snapshot).Location;
+        string location = SnapshotStorage.Of(snapshot).Location;
         string advice = $"To keep the file {location}, delete the Job {job.Name()}.";
-        JobAnswer answer = await _jobs.ReadAsync(job, stop);
+        JobResult answer = await _jobs.ReadAsync(job, stop);
         if (answer.HasSucceeded || SnapshotJob.IsComplete(job))
         {
             events.Publish(snapshot, isWarning: false, "SnapshotDeleted", $"The snapshot was deleted: {location}");
@@ -71,7 +71,7 @@ public sealed class SnapshotCleanup(
         if (reasonToKeep is not null)
         {
             events.Publish(snapshot, isWarning: false, "SnapshotRetained",
-                $"The file {SnapshotSite.Of(snapshot).Location} is kept because {reasonToKeep}.");
+                $"The file {SnapshotStorage.Of(snapshot).Location} is kept because {reasonToKeep}.");
             return true;
         }
 
@@ -95,14 +95,14 @@ public sealed class SnapshotCleanup(
     internal async Task<V1Job?> FindJobAtAsync(V1KvSnapshot snapshot, CancellationToken stop)
     {
         static (string?, string?, string) PlaceOf(V1KvSnapshot each) =>
-            (SnapshotSite.Of(each).Claim, each.Spec.Destination.S3?.Endpoint, SnapshotSite.Of(each).Url);
+            (SnapshotStorage.Of(each).Claim, each.Spec.Destination.S3?.Endpoint, SnapshotStorage.Of(each).Url);
         IList<V1Job> jobs = await client.ListAsync<V1Job>(snapshot.Namespace(), $"{DeletedSnapshot}=true", stop);
         return jobs.FirstOrDefault(job => SnapshotOf(job) is { } old && PlaceOf(old) == PlaceOf(snapshot));
     }
 
     private async Task CreateJobAsync(V1KvSnapshot snapshot, string name, CancellationToken stop)
     {
-        if (await _obstacles.FindAtPlaceAsync(snapshot, stop) is { Reason: "ClaimMissing" })
+        if (await _obstacles.FindAtDestinationAsync(snapshot, stop) is { Reason: "ClaimMissing" })
             return; // The file was deleted with its volume.
 
         var layout = new ClusterLayout(await ClusterOfAsync(snapshot, stop) ?? new V1KvCluster(), defaults);

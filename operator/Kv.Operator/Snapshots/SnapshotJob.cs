@@ -33,7 +33,7 @@ public static class SnapshotJob
 
     public static V1Job Take(V1KvSnapshot snapshot, ClusterLayout layout)
     {
-        var site = SnapshotSite.Of(snapshot);
+        var site = SnapshotStorage.Of(snapshot);
         string members = string.Join(',', ReadyMembers(layout.Cluster).Select(layout.ClientUrlOf));
         string? tls = TlsSecretOf(layout);
         V1Job job = Make(snapshot, layout, site, SnapshotNames.TakeJobOf(snapshot));
@@ -71,7 +71,7 @@ public static class SnapshotJob
 
     public static V1Job Delete(V1KvSnapshot snapshot, ClusterLayout layout)
     {
-        var site = SnapshotSite.Of(snapshot);
+        var site = SnapshotStorage.Of(snapshot);
         V1Job job = Make(snapshot, layout, site, SnapshotNames.DeleteJobOf(snapshot));
         job.Spec.ActiveDeadlineSeconds = (long)DefaultDeadline.TotalSeconds;
         job.Spec.TtlSecondsAfterFinished = DeletedTtlSeconds;
@@ -88,7 +88,7 @@ public static class SnapshotJob
     /// <summary>The time limit for taking a snapshot. The same limit applies separately to waiting for its
     /// prerequisites.</summary>
     public static TimeSpan DeadlineOf(V1KvSnapshot snapshot) =>
-        SpanText.Parse(snapshot.Spec.Deadline) ?? DefaultDeadline;
+        DurationText.Parse(snapshot.Spec.Deadline) ?? DefaultDeadline;
 
     public static bool IsComplete(V1Job job) => EndOf(job, "Complete") is not null;
 
@@ -107,10 +107,10 @@ public static class SnapshotJob
     private static V1JobCondition? EndOf(V1Job job, string how) =>
         job.Status?.Conditions?.FirstOrDefault(each => each.Type == how && each.Status == "True");
 
-    private static string[] Told(V1KvSnapshot snapshot, SnapshotSite site) =>
+    private static string[] Told(V1KvSnapshot snapshot, SnapshotStorage site) =>
         [$"--owner={snapshot.Uid()}", $"--message-file={MessageFile}", .. site.Flags()];
 
-    private static V1Job Make(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotSite site, string name)
+    private static V1Job Make(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotStorage site, string name)
     {
         var labels = new Dictionary<string, string>
         {
@@ -147,7 +147,7 @@ public static class SnapshotJob
     private static IEnumerable<KeyValuePair<string, string>> UserLabels(ClusterLayout layout) =>
         layout.Spec.PodMetadata?.Labels?.Where(each => !layout.Labels().ContainsKey(each.Key)) ?? [];
 
-    private static V1PodSpec Pod(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotSite site) => new()
+    private static V1PodSpec Pod(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotStorage site) => new()
     {
         RestartPolicy = "Never",
         AutomountServiceAccountToken = false,

@@ -25,7 +25,7 @@ public sealed class SnapshotReconciler(
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan AtOnce = TimeSpan.FromMilliseconds(50);
 
-    private readonly SnapshotObstacles _obstacles = new(client);
+    private readonly SnapshotPrerequisites _obstacles = new(client);
     private readonly SnapshotRemoval _removal = new(client, events, defaults, clock);
     private readonly JobRunner _jobs = new(client, clock);
 
@@ -136,7 +136,7 @@ public sealed class SnapshotReconciler(
             return await AwaitAsync(snapshot, "ForeignObject", message, stop);
         }
 
-        JobAnswer answer = await _jobs.ReadAsync(job, stop);
+        JobResult answer = await _jobs.ReadAsync(job, stop);
         if (answer.Revision is not null)
             return await FinishAsync(snapshot, job, answer, stop);
         string? trouble = answer.Trouble ?? (answer.HasPods ? null : SnapshotReport.TroubleOf(snapshot));
@@ -170,7 +170,7 @@ public sealed class SnapshotReconciler(
     }
 
     private async Task<TimeSpan?> FinishAsync(
-        V1KvSnapshot snapshot, V1Job job, JobAnswer answer, CancellationToken stop)
+        V1KvSnapshot snapshot, V1Job job, JobResult answer, CancellationToken stop)
     {
         await ReportAsync(
             snapshot,
@@ -184,7 +184,7 @@ public sealed class SnapshotReconciler(
                 status.Size = answer.Size;
                 status.Sha256 = answer.Sha256;
                 status.Verified = answer.IsVerified;
-                status.Location = SnapshotSite.Of(snapshot).Location;
+                status.Location = SnapshotStorage.Of(snapshot).Location;
             });
         if (answer.LingeringPod is not null)
             await client.DeleteAsync(job, "Background", stop); // Its sidecar would hold the volume until the deadline.

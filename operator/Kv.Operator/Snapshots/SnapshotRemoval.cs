@@ -20,7 +20,7 @@ internal sealed class SnapshotRemoval(
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
 
-    private readonly SnapshotObstacles _obstacles = new(client);
+    private readonly SnapshotPrerequisites _obstacles = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
     /// <returns>The requeue delay; null once the finalizer is removed.</returns>
@@ -31,7 +31,7 @@ internal sealed class SnapshotRemoval(
         if (await EndTakingAsync(snapshot, stop))
             return Soon;
         if (!HasFileToDelete(snapshot))
-            return await LetGoAsync(snapshot, stop);
+            return await RemoveFinalizerAsync(snapshot, stop);
         if (clock.GetUtcNow().UtcDateTime - snapshot.DeletionTimestamp() < CacheDelay)
             return Soon;
 
@@ -42,8 +42,8 @@ internal sealed class SnapshotRemoval(
             if (await FindReasonToKeepAsync(snapshot, cluster, stop) is not { } reason)
                 return await DeleteAsync(snapshot, new ClusterLayout(cluster ?? new V1KvCluster(), defaults), stop);
             events.Publish(snapshot, isWarning: false, "SnapshotRetained",
-                $"The file {SnapshotSite.Of(snapshot).Location} is kept because {reason}.");
-            return await LetGoAsync(snapshot, stop);
+                $"The file {SnapshotStorage.Of(snapshot).Location} is kept because {reason}.");
+            return await RemoveFinalizerAsync(snapshot, stop);
         }
         catch (KubernetesException refused) when (refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
         {
@@ -98,9 +98,9 @@ internal sealed class SnapshotRemoval(
         if (job is not null)
             return await FollowAsync(snapshot, job, stop);
 
-        (string Reason, string Message)? obstacle = await _obstacles.FindAtPlaceAsync(snapshot, stop);
+        (string Reason, string Message)? obstacle = await _obstacles.FindAtDestinationAsync(snapshot, stop);
         if (obstacle?.Reason == "ClaimMissing")
-            return await LetGoAsync(snapshot, stop); // the file was deleted with the volume
+            return await RemoveFinalizerAsync(snapshot, stop); // the file was deleted with the volume
         if (obstacle is { } found)
             return Block(snapshot, found.Message);
         await _jobs.StartAsync(SnapshotJob.Delete(snapshot, layout), snapshot, layout, stop);
@@ -111,12 +111,12 @@ internal sealed class SnapshotRemoval(
     {
         if (!job.IsOwnedBy(snapshot))
             return Recheck;
-        JobAnswer answer = await _jobs.ReadAsync(job, stop);
+        JobResult answer = await _jobs.ReadAsync(job, stop);
         if (answer.HasSucceeded || SnapshotJob.IsComplete(job))
         {
             events.Publish(snapshot, isWarning: false, "SnapshotDeleted",
-                $"The snapshot was deleted: {SnapshotSite.Of(snapshot).Location}");
-            return await LetGoAsync(snapshot, stop);
+                $"The snapshot was deleted: {SnapshotStorage.Of(snapshot).Location}");
+            return await RemoveFinalizerAsync(snapshot, stop);
         }
 
         if (SnapshotJob.FailureOf(job) is not { } failed)
@@ -140,7 +140,7 @@ internal sealed class SnapshotRemoval(
         return Recheck;
     }
 
-    private async Task<TimeSpan?> LetGoAsync(V1KvSnapshot snapshot, CancellationToken stop)
+    private async Task<TimeSpan?> RemoveFinalizerAsync(V1KvSnapshot snapshot, CancellationToken stop)
     {
         V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
         changed.Metadata.Finalizers!.Remove(SnapshotNames.Finalizer);

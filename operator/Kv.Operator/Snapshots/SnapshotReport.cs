@@ -32,7 +32,7 @@ public static class SnapshotReport
 
     /// <summary>Whether the snapshot has not started and its destination, which is immutable, differs from the desired
     /// one.</summary>
-    public static bool IsMisplaced(V1KvSnapshot snapshot, SnapshotDestination wanted) =>
+    public static bool HasOutdatedDestination(V1KvSnapshot snapshot, SnapshotDestination wanted) =>
         snapshot.Status?.StartedAt is null && !IsOver(snapshot) &&
         KubernetesJson.Serialize(snapshot.Spec.Destination) != KubernetesJson.Serialize(wanted);
 

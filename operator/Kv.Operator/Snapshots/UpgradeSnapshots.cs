@@ -39,10 +39,10 @@ public static class UpgradeSnapshots
 
     /// <summary>Reads the requested snapshot, if an upgrade is waiting for one.</summary>
     /// <exception cref="KubernetesException">The API server rejected the request; retry later.</exception>
-    public static async Task<UpgradeSnapshotFound?> FindAsync(
+    public static async Task<ObservedUpgradeSnapshot?> FindAsync(
         IKubernetesClient client,
         ClusterLayout layout,
-        WantedCluster wanted,
+        DesiredCluster wanted,
         ClusterRecord record,
         CancellationToken stop)
     {
@@ -54,7 +54,7 @@ public static class UpgradeSnapshots
             : null;
     }
 
-    private static UpgradeSnapshotFound Read(V1KvSnapshot snapshot, ClusterLayout layout, UpgradeSnapshot asked)
+    private static ObservedUpgradeSnapshot Read(V1KvSnapshot snapshot, ClusterLayout layout, UpgradeSnapshot asked)
     {
         bool isOurs = snapshot.GetAnnotation(Names.ClusterUid) == layout.Uid &&
             snapshot.GetAnnotation(SnapshotNames.AskedAt) == TimeConverter.ToText(asked.At.UtcDateTime);
@@ -62,12 +62,13 @@ public static class UpgradeSnapshots
         bool isGood = SnapshotReport.IsGood(snapshot) && snapshot.DeletionTimestamp() is null;
         bool isWaiting =
             snapshot.Status?.Phase == SnapshotReport.Pending || SnapshotReport.TroubleOf(snapshot) is not null;
-        return new UpgradeSnapshotFound(isOurs)
+        return new ObservedUpgradeSnapshot(isOurs)
         {
             Uid = snapshot.Uid(),
             Version = snapshot.ResourceVersion() ?? "",
             IsGood = isGood,
-            IsMisplaced = isOurs && SnapshotReport.IsMisplaced(snapshot, layout.UpgradeDestination!),
+            HasOutdatedDestination = isOurs &&
+            SnapshotReport.HasOutdatedDestination(snapshot, layout.UpgradeDestination!),
             EndedAt = isOver ? new DateTimeOffset(Retention.TimeOf(snapshot), TimeSpan.Zero) : null,
             Trouble = (isOver && !isGood) || isWaiting ? snapshot.Status?.Message ?? "It is being deleted." : "",
         };

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Kv.Benchmarks.Measures;
+using Kv.Benchmarks.Measurements;
 
 namespace Kv.Benchmarks.Loads;
 
@@ -11,7 +11,7 @@ namespace Kv.Benchmarks.Loads;
 public sealed class GapLoad(LoadOptions options, Connections connections)
 {
     // A put sent to a dying leader is never answered, so it must time out well before a new leader is elected.
-    private static readonly TimeSpan PatienceOfOne = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PutTimeout = TimeSpan.FromMilliseconds(100);
     private static readonly Method<byte[], byte[]> Put = Connections.Method("KV", "Put");
 
     private readonly KeySpace _keys = new(options);
@@ -32,7 +32,7 @@ public sealed class GapLoad(LoadOptions options, Connections connections)
         ByteString value = UnsafeByteOperations.UnsafeWrap(new byte[options.ValueBytes]);
         var put = new PutRequest { Key = _keys.Key(_keys.Next(random)), Value = value };
         using AsyncUnaryCall<byte[]> call = connections.Of(client).AsyncUnaryCall(
-            Put, null, new CallOptions(deadline: DateTime.UtcNow + PatienceOfOne), put.ToByteArray());
+            Put, null, new CallOptions(deadline: DateTime.UtcNow + PutTimeout), put.ToByteArray());
         await call.ResponseAsync;
         Answered();
     }

@@ -1,7 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Kv.Benchmarks.Measures;
+using Kv.Benchmarks.Measurements;
 
 namespace Kv.Benchmarks.Loads;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Grpc.Core;
-using Kv.Benchmarks.Measures;
+using Kv.Benchmarks.Measurements;
 
 namespace Kv.Benchmarks.Loads;
 

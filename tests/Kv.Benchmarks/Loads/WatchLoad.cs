@@ -3,7 +3,7 @@ using System.Diagnostics;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Kv.Benchmarks.Measures;
+using Kv.Benchmarks.Measurements;
 
 namespace Kv.Benchmarks.Loads;
 

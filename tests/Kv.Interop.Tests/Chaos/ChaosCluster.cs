@@ -38,7 +38,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     public Faults Faults { get; } = new(Names);
 
-    public Pulse Pulse { get; private set; } = null!;
+    public OutageMonitor OutageMonitor { get; private set; } = null!;
 
     public static async Task<ChaosCluster> StartAsync(int seed, params string[] flags)
     {
@@ -48,7 +48,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
             settings => chaos.PutBehindProxy(settings with { Extra = flags }));
         foreach (NodeProcess node in chaos.Members.Nodes.Values)
             chaos._probeClients.Add(new ApiClient(node.Url));
-        chaos.Pulse = new Pulse(chaos._probeClients, chaos.TryPutAsync);
+        chaos.OutageMonitor = new OutageMonitor(chaos._probeClients, chaos.TryPutAsync);
         Uri[] urls = [.. chaos.Members.Nodes.Values.Select(node => node.Url)];
         for (int number = 1; number <= Clients; number++)
             chaos._clients.Add(new HistoryClient(number, chaos._history, urls, new Random((seed * 100) + number)));
@@ -80,7 +80,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     {
         foreach (HistoryClient client in _clients)
             await client.StopAsync();
-        await Pulse.StopAsync();
+        await OutageMonitor.StopAsync();
         await LookBackAsync(Members.Nodes["m1"]);
         Verdict verdict = LinearizabilityCheck.Run(_history);
         Assert.True(verdict.IsLinearizable, $"{verdict.Kind}: {verdict.Finding}");
@@ -91,8 +91,8 @@ internal sealed class ChaosCluster : IAsyncDisposable
     {
         foreach (HistoryClient client in _clients)
             await client.DisposeAsync();
-        if (Pulse is not null)
-            await Pulse.StopAsync();
+        if (OutageMonitor is not null)
+            await OutageMonitor.StopAsync();
         foreach (ApiClient client in _probeClients)
             client.Dispose();
         if (Members is not null)

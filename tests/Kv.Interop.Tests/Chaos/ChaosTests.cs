@@ -16,7 +16,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
 
     [Theory]
     [Seeds(1)]
-    public async Task Writes_go_on_whatever_happens_to_one_member(int seed)
+    public async Task Writes_continue_through_any_fault_of_one_member(int seed)
     {
         await using ChaosCluster chaos = await ChaosCluster.StartAsync(
             seed, "--snapshot-count", "500", "--snapshot-catchup-entries", "100");
@@ -43,15 +43,15 @@ public sealed class ChaosTests(ITestOutputHelper output)
 
     private async Task<TimeSpan> SufferAsync(ChaosCluster chaos, ChaosFault fault, string victim)
     {
-        chaos.Pulse.TakeLongestPause();
+        chaos.OutageMonitor.TakeLongestPause();
         await fault.Begin(chaos, victim);
-        await chaos.Pulse.GoesOnAsync();
+        await chaos.OutageMonitor.GoesOnAsync();
 
         // This delay is the duration of the fault.
         await Task.Delay(FaultTime, TestContext.Current.CancellationToken);
         await fault.End(chaos, victim);
         await chaos.MustCatchUpAsync(victim);
-        TimeSpan outage = chaos.Pulse.TakeLongestPause();
+        TimeSpan outage = chaos.OutageMonitor.TakeLongestPause();
         output.WriteLine($"{fault.Name}: {outage.TotalMilliseconds:f0} ms");
         Assert.True(outage <= fault.OutageMax, $"{fault.Name}: {outage}, at most {fault.OutageMax}");
         return outage;

@@ -15,7 +15,7 @@ public sealed class ClusterQuotaTests
     /// would fill up.</summary>
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_member_that_nobody_writes_to_says_that_it_is_full(NodeProgram program)
+    public async Task A_member_without_client_writes_raises_its_own_NOSPACE_alarm(NodeProgram program)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
             [program, program],

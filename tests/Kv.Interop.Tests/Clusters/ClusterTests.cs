@@ -31,7 +31,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task A_paused_leader_is_replaced_and_follows_when_it_goes_on()
+    public async Task A_paused_leader_is_replaced_and_resumes_as_a_follower()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(ThreeOfOurs);
         NodeProcess paused = cluster.Nodes[await cluster.LeaderAsync()];
@@ -54,7 +54,7 @@ public sealed class ClusterTests
             ThreeOfOurs, "--snapshot-count", "50", "--snapshot-catchup-entries", "5");
         await using var writer = new SteadyWriter("behind/", () => [.. cluster.Nodes.Values]);
         await cluster.KillAsync("m2");
-        await cluster.MustGiveUpLogAsync();
+        await cluster.MustCompactLogAsync();
 
         await cluster.RestartAsync("m2");
 
@@ -62,7 +62,8 @@ public sealed class ClusterTests
         await writer.MustAllBeAtAsync(cluster.Nodes["m2"]);
         await cluster.MustAgreeAsync();
         Assert.True(
-            await cluster.Nodes["m2"].SaysAsync("received and saved database snapshot", TimeSpan.FromSeconds(1)),
+            await cluster.Nodes["m2"].WaitForOutputAsync(
+                "received and saved database snapshot", TimeSpan.FromSeconds(1)),
             cluster.Nodes["m2"].Output);
     }
 

@@ -32,7 +32,7 @@ public sealed class CorruptionTests
 
     [Theory]
     [MemberData(nameof(Starting))]
-    public async Task A_member_that_differs_does_not_start(string programs, string flags)
+    public async Task A_member_with_a_hash_mismatch_does_not_start(string programs, string flags)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
             ToPrograms(programs), flags.Split(' ', StringSplitOptions.RemoveEmptyEntries));
@@ -50,7 +50,7 @@ public sealed class CorruptionTests
 
     [Theory]
     [MemberData(nameof(Running))]
-    public async Task A_member_that_differs_is_found_at_the_next_compaction(string programs, string leader)
+    public async Task A_hash_mismatch_is_detected_at_the_next_compaction(string programs, string leader)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
             ToPrograms(programs),
@@ -89,7 +89,7 @@ public sealed class CorruptionTests
     [Theory]
     [InlineData("ours ours ours")]
     [InlineData("ours etcd etcd")]
-    public async Task Members_that_are_alike_raise_no_alarm(string programs)
+    public async Task Members_with_equal_hashes_raise_no_alarm(string programs)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
             ToPrograms(programs),
@@ -118,7 +118,7 @@ public sealed class CorruptionTests
         [.. names.Split(' ').Select(name => name == "ours" ? NodeProgram.Ours : NodeProgram.Etcd35)];
 
     private static async Task MustSayAsync(NodeProcess node, string text) =>
-        Assert.True(await node.SaysAsync(text, TimeSpan.FromSeconds(60)), node.Output);
+        Assert.True(await node.WaitForOutputAsync(text, TimeSpan.FromSeconds(60)), node.Output);
 
     private static async Task DamageAsync(TestCluster cluster)
     {

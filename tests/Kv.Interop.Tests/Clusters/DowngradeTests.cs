@@ -12,7 +12,7 @@ public sealed class DowngradeTests
     private static readonly NodeProgram[] ThreeOfOurs = [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours];
 
     [Fact]
-    public async Task A_downgrade_lowers_the_clusters_version_and_ends_when_all_members_are_of_it()
+    public async Task A_downgrade_lowers_the_cluster_version_and_ends_when_all_members_run_it()
     {
         await using TestCluster cluster =
             await TestCluster.StartAsync(ThreeOfOurs, "--downgrade-check-time", "100ms");

@@ -21,7 +21,7 @@ public sealed class HistoryClusterTests
     [InlineData("3.5.30", "d")]
     [InlineData("3.6.14", "c2")]
     [InlineData("3.7.1", "b")]
-    public async Task It_goes_on_here_and_a_minority_acknowledges_nothing(string version, string lone)
+    public async Task Data_of_etcd_is_served_and_a_minority_acknowledges_no_write(string version, string lone)
     {
         using var data = new HistoryFixture(version);
         await using (TestCluster cluster = await TestCluster.ResumeAsync(NodeProgram.Ours, data.Settings))
@@ -41,7 +41,7 @@ public sealed class HistoryClusterTests
     /// <summary>Rolls the cluster from etcd to kv-node and back under load. All members, including one that joins
     /// halfway, must always list the same membership.</summary>
     [Fact]
-    public async Task It_changes_hands_member_by_member_and_back()
+    public async Task A_cluster_migrates_from_etcd_member_by_member_and_back()
     {
         using var data = new HistoryFixture("3.5.16");
         await using TestCluster cluster = await TestCluster.ResumeAsync(NodeProgram.Etcd3516, data.Settings);
@@ -64,7 +64,7 @@ public sealed class HistoryClusterTests
         }
 
         await load.GoOnAsync(BetweenMoves);
-        await load.MustHaveBeenRightAsync();
+        await load.MustBeConsistentAsync();
         await cluster.MustAgreeAsync();
     }
 

@@ -15,7 +15,7 @@ public sealed class LeaderlessStartTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Metrics_and_health_are_told_before_there_is_a_leader(string program)
+    public async Task Metrics_and_health_are_served_before_there_is_a_leader(string program)
     {
         var metrics = new Uri($"http://{Loopback.NextAddress()}");
         var settings = new NodeSettings(_folder["m1"]);
@@ -26,7 +26,7 @@ public sealed class LeaderlessStartTests : IDisposable
         };
         NodeProgram one = program == "ours" ? NodeProgram.Ours : NodeProgram.Etcd35;
         await using var node = NodeProcess.Launch(one, settings);
-        Assert.True(await node.SaysAsync("serving metrics", Patience), node.Output);
+        Assert.True(await node.WaitForOutputAsync("serving metrics", Patience), node.Output);
 
         await Metrics.WaitForAsync(metrics, "etcd_server_has_leader", 0);
         using var client = new HttpClient { BaseAddress = metrics };

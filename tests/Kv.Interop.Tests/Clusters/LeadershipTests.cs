@@ -95,7 +95,7 @@ public sealed class LeadershipTests(ITestOutputHelper output)
     /// stay open.</summary>
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Streams_that_want_a_leader_end_when_there_has_been_none_for_a_while(string program)
+    public async Task Streams_that_require_a_leader_end_after_a_period_without_one(string program)
     {
         NodeProgram one = program == "ours" ? NodeProgram.Ours : NodeProgram.Etcd35;
         await using TestCluster cluster = await TestCluster.StartAsync([one, one], Quick);

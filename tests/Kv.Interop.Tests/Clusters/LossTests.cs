@@ -51,7 +51,7 @@ public sealed class LossTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Three_members_start_on_what_a_snapshot_was_restored_to(bool byEtcdutl)
+    public async Task Three_members_start_from_a_restored_snapshot(bool byEtcdutl)
     {
         using var folder = new TempDirectory();
         SnapshotTool tool = byEtcdutl ? SnapshotTool.Etcdutl35 : SnapshotTool.Ours;

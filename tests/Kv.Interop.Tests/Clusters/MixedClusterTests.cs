@@ -26,12 +26,12 @@ public sealed class MixedClusterTests(ITestOutputHelper output)
     /// are compared at every revision.</summary>
     [Theory]
     [Seeds(1)]
-    public Task Two_of_ours_and_an_etcd_stay_alike_whoever_leads(int seed) =>
+    public Task Two_kv_nodes_and_an_etcd_stay_consistent_under_any_leader(int seed) =>
         StayAlikeAsync([NodeProgram.Ours, NodeProgram.Etcd35, NodeProgram.Ours], seed);
 
     [Theory]
     [Seeds(1)]
-    public Task Two_etcds_and_one_of_ours_stay_alike_whoever_leads(int seed) =>
+    public Task Two_etcds_and_a_kv_node_stay_consistent_under_any_leader(int seed) =>
         StayAlikeAsync([NodeProgram.Etcd35, NodeProgram.Ours, NodeProgram.Etcd35], seed);
 
     /// <summary>Migrates in either direction, one member at a time: a learner joins and is promoted, then an old member
@@ -39,7 +39,7 @@ public sealed class MixedClusterTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_cluster_under_load_changes_hands(bool fromOurs)
+    public async Task A_cluster_migrates_between_etcd_and_kv_node_under_load(bool fromOurs)
     {
         NodeProgram from = fromOurs ? NodeProgram.Ours : NodeProgram.Etcd35;
         NodeProgram to = fromOurs ? NodeProgram.Etcd35 : NodeProgram.Ours;
@@ -57,7 +57,7 @@ public sealed class MixedClusterTests(ITestOutputHelper output)
 
         await load.GoOnAsync(BetweenMoves);
         Tell(load);
-        await load.MustHaveBeenRightAsync();
+        await load.MustBeConsistentAsync();
         await cluster.MustAgreeAsync();
         Assert.True(load.Watches[0].Streams > 1, "the watcher's member was to leave");
     }
@@ -77,7 +77,7 @@ public sealed class MixedClusterTests(ITestOutputHelper output)
         }
 
         Tell(load);
-        await load.MustHaveBeenRightAsync();
+        await load.MustBeConsistentAsync();
         await cluster.MustAgreeAsync();
         await MustHaveSameLeasesAsync(cluster);
         Assert.All(load.Watches, watch => Assert.Equal(1, watch.Streams));

@@ -10,7 +10,7 @@ public sealed class MovedMemberTests
     /// <summary>A kv-node member moves first and etcd must find it; then etcd moves and kv-node must find it.
     /// </summary>
     [Fact]
-    public async Task Members_that_move_are_found_and_counted_on()
+    public async Task Members_with_new_peer_URLs_are_reached_and_count_toward_quorum()
     {
         await using TestCluster cluster =
             await TestCluster.StartAsync([NodeProgram.Ours, NodeProgram.Etcd35, NodeProgram.Ours]);

@@ -30,7 +30,7 @@ public sealed class StrictReconfigurationTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Nobody_is_added_while_a_third_of_the_voters_is_down(string program)
+    public async Task No_member_is_added_while_a_third_of_the_voters_is_down(string program)
     {
         await using TestCluster cluster = await StartAsync(program);
         string leader = await cluster.LeaderAsync();

@@ -233,12 +233,12 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Waits until the leader has compacted its current Raft log, so that an absent member will need a
     /// snapshot. Requires ongoing writes. A kv-node leader keeps the log a while longer for recently active members.
     /// </summary>
-    public async Task MustGiveUpLogAsync()
+    public async Task MustCompactLogAsync()
     {
         string leader = await LeaderAsync();
         ulong last = (await StatusAsync(leader)).RaftIndex;
         Assert.True(
-            await _nodes[leader].SaysAsync(
+            await _nodes[leader].WaitForOutputAsync(
                 line => CompactIndex.Match(line) is { Success: true } found
                     && ulong.Parse(found.Groups[1].ValueSpan, CultureInfo.InvariantCulture) > last,
                 Patience),

@@ -19,9 +19,9 @@ public sealed class VersionTests
 
         // A new cluster gets the server's version, and a newer server raises it.
         await using (NodeProcess first = await NodeProcess.StartAsync(NodeProgram.Ours, old))
-            Assert.True(await first.SaysAsync("\"cluster-version\":\"3.4\"", RaiseMax), first.Output);
+            Assert.True(await first.WaitForOutputAsync("\"cluster-version\":\"3.4\"", RaiseMax), first.Output);
         await using (NodeProcess second = await NodeProcess.StartAsync(NodeProgram.Ours, now))
-            Assert.True(await second.SaysAsync("\"cluster-version\":\"3.5\"", RaiseMax), second.Output);
+            Assert.True(await second.WaitForOutputAsync("\"cluster-version\":\"3.5\"", RaiseMax), second.Output);
 
         await using NodeProcess third = await NodeProcess.StartToFailAsync(NodeProgram.Ours, old);
         Assert.Equal(1, third.ExitCode);

@@ -12,9 +12,9 @@ public sealed class ElectionTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Who_observes_hears_of_every_leader_and_of_all_it_says(NodeProgram program)
+    public async Task Observe_reports_every_leader_and_every_proclaimed_value(NodeProgram program)
     {
-        await using LineNode node = await LineNode.StartAsync(program);
+        await using CoordinationNode node = await CoordinationNode.StartAsync(program);
         await node.GrantAsync(1, 2);
         using AsyncServerStreamingCall<LeaderResponse> observed = node.Elections.Observe(Name("e"));
 
@@ -29,16 +29,16 @@ public sealed class ElectionTests
         Assert.False(second.IsCompleted);
 
         await node.Elections.ResignAsync(new ResignRequest { Leader = first.Leader });
-        CampaignResponse next = await LineNode.SoonAsync(second);
+        CampaignResponse next = await CoordinationNode.SoonAsync(second);
         Assert.Equal(("e/2", 2), (next.Leader.Key.ToStringUtf8(), next.Leader.Lease));
         Assert.Equal("two", await NextAsync(observed));
     }
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_candidate_that_gives_up_is_none_any_more(NodeProgram program)
+    public async Task A_cancelled_campaign_deletes_its_candidate_key(NodeProgram program)
     {
-        await using LineNode node = await LineNode.StartAsync(program);
+        await using CoordinationNode node = await CoordinationNode.StartAsync(program);
         await node.GrantAsync(1, 2);
         await node.Elections.CampaignAsync(Candidacy("e", 1, "one"));
         using var patience = new CancellationTokenSource();
@@ -56,14 +56,14 @@ public sealed class ElectionTests
     [MemberData(nameof(Programs))]
     public async Task A_leader_whose_lease_ends_makes_room_for_the_next(NodeProgram program)
     {
-        await using LineNode node = await LineNode.StartAsync(program);
+        await using CoordinationNode node = await CoordinationNode.StartAsync(program);
         await node.GrantAsync(1, 2);
         CampaignResponse first = await node.Elections.CampaignAsync(Candidacy("e", 1, "one"));
         Task<CampaignResponse> second = node.Elections.CampaignAsync(Candidacy("e", 2, "two")).ResponseAsync;
         await node.UntilKeysAsync("e", "e/1", "e/2");
 
         await node.RevokeAsync(1);
-        await LineNode.SoonAsync(second);
+        await CoordinationNode.SoonAsync(second);
 
         RpcException late = await Assert.ThrowsAsync<RpcException>(async () => await node.Elections.ProclaimAsync(
             new ProclaimRequest { Leader = first.Leader, Value = Text("still") }));
@@ -72,7 +72,7 @@ public sealed class ElectionTests
 
     private static async Task<string> NextAsync(AsyncServerStreamingCall<LeaderResponse> observed)
     {
-        Assert.True(await LineNode.SoonAsync(observed.ResponseStream.MoveNext(default)));
+        Assert.True(await CoordinationNode.SoonAsync(observed.ResponseStream.MoveNext(default)));
         return observed.ResponseStream.Current.Kv.Value.ToStringUtf8();
     }
 

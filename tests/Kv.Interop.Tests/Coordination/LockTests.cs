@@ -12,9 +12,9 @@ public sealed class LockTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_lock_goes_from_one_to_the_next_in_the_order_they_came(NodeProgram program)
+    public async Task Waiters_acquire_a_lock_in_arrival_order(NodeProgram program)
     {
-        await using LineNode node = await LineNode.StartAsync(program);
+        await using CoordinationNode node = await CoordinationNode.StartAsync(program);
         await node.GrantAsync(1, 0x2a, 3);
         LockResponse first = await node.Locks.LockAsync(Wish("a", 1));
         Task<LockResponse> second = node.Locks.LockAsync(Wish("a", 0x2a)).ResponseAsync;
@@ -25,18 +25,18 @@ public sealed class LockTests
         Assert.False(second.IsCompleted);
 
         await node.Locks.UnlockAsync(new UnlockRequest { Key = first.Key });
-        Assert.Equal("a/2a", (await LineNode.SoonAsync(second)).Key.ToStringUtf8());
+        Assert.Equal("a/2a", (await CoordinationNode.SoonAsync(second)).Key.ToStringUtf8());
         Assert.False(third.IsCompleted);
 
         await node.RevokeAsync(0x2a);
-        Assert.Equal("a/3", (await LineNode.SoonAsync(third)).Key.ToStringUtf8());
+        Assert.Equal("a/3", (await CoordinationNode.SoonAsync(third)).Key.ToStringUtf8());
     }
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Who_gives_up_leaves_the_line_and_the_next_takes_its_place(NodeProgram program)
+    public async Task A_cancelled_waiter_leaves_the_queue_and_the_next_gets_the_lock(NodeProgram program)
     {
-        await using LineNode node = await LineNode.StartAsync(program);
+        await using CoordinationNode node = await CoordinationNode.StartAsync(program);
         await node.GrantAsync(1, 2, 3);
         LockResponse first = await node.Locks.LockAsync(Wish("a", 1));
         using var patience = new CancellationTokenSource();
@@ -52,14 +52,14 @@ public sealed class LockTests
         Assert.False(third.IsCompleted);
 
         await node.Locks.UnlockAsync(new UnlockRequest { Key = first.Key });
-        await LineNode.SoonAsync(third);
+        await CoordinationNode.SoonAsync(third);
     }
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_deadline_that_passes_ends_the_waiting_too(NodeProgram program)
+    public async Task An_expired_deadline_ends_the_wait_for_a_lock(NodeProgram program)
     {
-        await using LineNode node = await LineNode.StartAsync(program);
+        await using CoordinationNode node = await CoordinationNode.StartAsync(program);
         await node.GrantAsync(1, 2);
         await node.Locks.LockAsync(Wish("a", 1));
 
@@ -76,9 +76,9 @@ public sealed class LockTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Who_lost_its_lease_while_it_waited_is_told(NodeProgram program)
+    public async Task A_waiter_that_loses_its_lease_gets_a_session_expired_error(NodeProgram program)
     {
-        await using LineNode node = await LineNode.StartAsync(program);
+        await using CoordinationNode node = await CoordinationNode.StartAsync(program);
         await node.GrantAsync(1, 2);
         LockResponse first = await node.Locks.LockAsync(Wish("a", 1));
         Task<LockResponse> second = node.Locks.LockAsync(Wish("a", 2)).ResponseAsync;
@@ -87,16 +87,16 @@ public sealed class LockTests
         await node.RevokeAsync(2);
         await node.Locks.UnlockAsync(new UnlockRequest { Key = first.Key });
 
-        RpcException lost = await Assert.ThrowsAsync<RpcException>(() => LineNode.SoonAsync(second));
+        RpcException lost = await Assert.ThrowsAsync<RpcException>(() => CoordinationNode.SoonAsync(second));
         Assert.Equal((StatusCode.Unknown, "mutex: session is expired"), (lost.StatusCode, lost.Status.Detail));
     }
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Many_that_want_a_lock_at_once_all_get_it_one_at_a_time(NodeProgram program)
+    public async Task Concurrent_waiters_all_acquire_the_lock_one_at_a_time(NodeProgram program)
     {
         const int Waiters = 20;
-        await using LineNode node = await LineNode.StartAsync(program);
+        await using CoordinationNode node = await CoordinationNode.StartAsync(program);
         await node.GrantAsync([.. Enumerable.Range(1, Waiters).Select(lease => (long)lease)]);
         int holders = 0;
 
@@ -106,7 +106,7 @@ public sealed class LockTests
 
         async Task HoldAsync(int lease)
         {
-            LockResponse held = await LineNode.SoonAsync(node.Locks.LockAsync(Wish("a", lease)).ResponseAsync);
+            LockResponse held = await CoordinationNode.SoonAsync(node.Locks.LockAsync(Wish("a", lease)).ResponseAsync);
             Assert.Equal(1, Interlocked.Increment(ref holders));
             await node.KeysAsync("a");
             Interlocked.Decrement(ref holders);

@@ -80,7 +80,7 @@ public sealed class CrashRounds(NodeProgram program, int seed) : IDisposable
     private async Task VerifyAsync(NodeProcess node)
     {
         using var client = new ApiClient(node.Url);
-        long current = await NodePicture.RevisionAsync(client);
+        long current = await NodeStateDump.RevisionAsync(client);
         IReadOnlyList<Mvccpb.Event> events =
             current > _history.Verified ? await EventsAsync(node, _history.Verified + 1, current) : [];
         _history.Check(events, current);

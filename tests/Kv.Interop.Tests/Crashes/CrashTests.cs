@@ -12,7 +12,7 @@ public sealed class CrashTests
     private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(160);
 
     [Fact]
-    public async Task Ours_keeps_every_acknowledged_write()
+    public async Task KvNode_keeps_every_acknowledged_write()
     {
         int seed = Seed();
         int[] rounds = await Task.WhenAll(

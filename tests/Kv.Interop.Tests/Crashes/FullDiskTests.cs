@@ -16,14 +16,14 @@ public sealed class FullDiskTests
     private const int WritesMax = 2000;
 
     [Fact]
-    public Task Ours_loses_nothing_when_the_disk_is_full() => FillAsync(NodeProgram.Ours);
+    public Task KvNode_loses_nothing_when_the_disk_is_full() => FillAsync(NodeProgram.Ours);
 
     /// <summary>Validates against etcd that the test fills the disk.</summary>
     [Fact]
     public Task Etcd_loses_nothing_when_the_disk_is_full() => FillAsync(NodeProgram.Etcd35);
 
     [Fact]
-    public async Task Ours_refuses_writes_at_the_quota_and_goes_on_when_there_is_room()
+    public async Task KvNode_refuses_writes_at_the_quota_and_resumes_when_space_is_freed()
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(
@@ -52,7 +52,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public async Task A_snapshot_that_finds_no_room_leaves_none_of_it_taken()
+    public async Task A_snapshot_that_fills_the_disk_frees_the_space_it_used()
     {
         const int Values = 50; // three times what the small volume holds
         using var folder = new TempDirectory();

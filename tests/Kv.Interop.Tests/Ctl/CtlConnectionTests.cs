@@ -32,7 +32,7 @@ public sealed class CtlConnectionTests
 
         File.WriteAllText(node["other.crt"], new TestAuthority("other").Pem);
         await using SecuredNode misnamed = await SecuredNode.StartAsync(server, [], each => each.Write(
-            "server", each.Authority.Issue("server", new CertificateWishes { Hosts = ["elsewhere.example"] })));
+            "server", each.Authority.Issue("server", new TestCertificateOptions { Hosts = ["elsewhere.example"] })));
         await Task.WhenAll(
             MustTimeOutAsync(endpoint, $"get a {own} --cacert {node["other.crt"]}", "unknown authority"),
             MustTimeOutAsync(endpoint, $"get a {own}", "unknown authority"),

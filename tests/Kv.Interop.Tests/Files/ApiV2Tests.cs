@@ -16,7 +16,7 @@ public sealed class ApiV2Tests : IDisposable
     [InlineData(false, 1)]
     [InlineData(false, 10000)]
     [InlineData(true, 10000)]
-    public async Task They_stop_the_start_until_they_are_exported_or_given_up(bool isOld, int snapshotCount)
+    public async Task V2_keys_block_startup_until_they_are_exported_or_dropped(bool isOld, int snapshotCount)
     {
         NodeProgram etcd = isOld ? NodeProgram.Etcd34 : NodeProgram.Etcd35;
         var plain = new NodeSettings(_folder["m1"]) { Extra = ["--snapshot-count", $"{snapshotCount}"] };

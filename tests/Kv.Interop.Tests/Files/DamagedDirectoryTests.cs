@@ -52,7 +52,7 @@ public sealed class DamagedDirectoryTests
 
     [Theory]
     [MemberData(nameof(Stopping))]
-    public async Task Ours_stops_and_says_what_is_broken(string version, string name, string[] says)
+    public async Task KvNode_exits_and_reports_the_damage(string version, string name, string[] says)
     {
         using var directory = new RecordedDirectory($"{version}-damaged-{name}");
         await using NodeProcess node = await NodeProcess.StartToFailAsync(NodeProgram.Ours, directory.Settings);
@@ -64,7 +64,7 @@ public sealed class DamagedDirectoryTests
 
     [Theory]
     [MemberData(nameof(Serving))]
-    public Task Ours_serves_what_is_whole(string version, string name, string state) =>
+    public Task KvNode_serves_the_intact_data(string version, string name, string state) =>
         ServeAsync(NodeProgram.Ours, version, name, state);
 
     /// <summary>Validates the comparison against etcd.</summary>
@@ -77,7 +77,7 @@ public sealed class DamagedDirectoryTests
         ServeAsync(NodeProgram.Etcd35, "3.5.30", name, name);
 
     [Fact]
-    public void Every_injury_has_its_outcome()
+    public void Every_damaged_fixture_has_an_expected_outcome()
     {
         string[] named = [.. Stops.Select(row => row.Name), .. Serves.Select(row => row.Name)];
         string[] archived =
@@ -101,7 +101,7 @@ public sealed class DamagedDirectoryTests
         using var directory = new RecordedDirectory(archive);
         await using NodeProcess node = await NodeProcess.StartAsync(program, directory.Settings);
         using var client = new ApiClient(node.Url);
-        NodePicture found = await NodePicture.TakeAsync(client, recorded.Hashes, recorded.Dumps);
+        NodeStateDump found = await NodeStateDump.TakeAsync(client, recorded.Hashes, recorded.Dumps);
 
         found.MustContain(recorded.Picture(), $"{archive} in {program}");
     }

@@ -14,24 +14,24 @@ public sealed class DirectorySwapTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public Task From_etcd_3_4_to_ours(bool killed) => SwapAsync([NodeProgram.Etcd34, NodeProgram.Ours], killed);
+    public Task From_etcd_3_4_to_kv_node(bool killed) => SwapAsync([NodeProgram.Etcd34, NodeProgram.Ours], killed);
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public Task From_etcd_3_5_to_ours(bool killed) => SwapAsync([NodeProgram.Etcd35, NodeProgram.Ours], killed);
+    public Task From_etcd_3_5_to_kv_node(bool killed) => SwapAsync([NodeProgram.Etcd35, NodeProgram.Ours], killed);
 
     [Fact]
-    public Task From_etcd_3_5_with_authentication_to_ours() =>
+    public Task From_etcd_3_5_with_authentication_to_kv_node() =>
         SwapAsync([NodeProgram.Etcd35, NodeProgram.Ours], killed: false, withAuth: true);
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public Task From_ours_to_etcd_3_5(bool killed) => SwapAsync([NodeProgram.Ours, NodeProgram.Etcd35], killed);
+    public Task From_kv_node_to_etcd_3_5(bool killed) => SwapAsync([NodeProgram.Ours, NodeProgram.Etcd35], killed);
 
     [Fact]
-    public Task From_etcd_3_5_to_ours_and_back_and_again() => SwapAsync(
+    public Task From_etcd_3_5_to_kv_node_and_back_and_again() => SwapAsync(
         [NodeProgram.Etcd35, NodeProgram.Ours, NodeProgram.Etcd35, NodeProgram.Ours],
         killed: true);
 
@@ -45,7 +45,7 @@ public sealed class DirectorySwapTests
     {
         using var folder = new TempDirectory();
         var settings = new NodeSettings(folder["m1.etcd"]) { Extra = ["--snapshot-count", "50"] };
-        NodePicture? before = null;
+        NodeStateDump? before = null;
         long compacted = 0;
         for (int index = 0; index < programs.Count; index++)
         {
@@ -73,20 +73,20 @@ public sealed class DirectorySwapTests
         return compacted;
     }
 
-    private static async Task CompareAsync(ApiClient client, NodePicture before, long compacted, string what)
+    private static async Task CompareAsync(ApiClient client, NodeStateDump before, long compacted, string what)
     {
         await RecordedDirectory.LogInAsync(client, "root", "rootpw");
-        NodePicture after = await PictureAsync(client, compacted);
+        NodeStateDump after = await PictureAsync(client, compacted);
         after.MustEqual(before, what);
     }
 
-    private static async Task<NodePicture> PictureAsync(ApiClient client, long compacted)
+    private static async Task<NodeStateDump> PictureAsync(ApiClient client, long compacted)
     {
-        long revision = await NodePicture.RevisionAsync(client);
+        long revision = await NodeStateDump.RevisionAsync(client);
         IReadOnlyList<long> revisions = Workload.Revisions(revision, compacted);
 
         // Skip the hash at the compacted revision, which a server answers from its in-memory compaction result.
-        return await NodePicture.TakeAsync(client, revisions.Skip(1), revisions);
+        return await NodeStateDump.TakeAsync(client, revisions.Skip(1), revisions);
     }
 
     private static async Task EndAsync(NodeProcess node, bool killed)

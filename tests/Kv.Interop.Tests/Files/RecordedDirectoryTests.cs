@@ -36,13 +36,13 @@ public sealed class RecordedDirectoryTests
 
     [Theory]
     [MemberData(nameof(Directories))]
-    public Task Ours_opens_what_etcd_left(string archive, string recording, string place) =>
+    public Task KvNode_opens_a_recorded_etcd_data_directory(string archive, string recording, string place) =>
         OpenAsync(NodeProgram.Ours, archive, recording, place);
 
     /// <summary>Validates the comparison against etcd.</summary>
     [Theory]
     [MemberData(nameof(OldDirectories))]
-    public Task Etcd_opens_what_etcd_left(string archive, string recording, string place) =>
+    public Task Etcd_opens_a_recorded_etcd_data_directory(string archive, string recording, string place) =>
         OpenAsync(NodeProgram.Etcd35, archive, recording, place);
 
     private static async Task OpenAsync(NodeProgram program, string archive, string recording, string place)
@@ -55,7 +55,7 @@ public sealed class RecordedDirectoryTests
         await using NodeProcess node = await NodeProcess.StartAsync(program, directory.Settings);
         using var client = new ApiClient(node.Url);
         await RecordedDirectory.LogInAsync(client, "root", "rootpw");
-        NodePicture found = await NodePicture.TakeAsync(client, recorded.Hashes, recorded.Dumps);
+        NodeStateDump found = await NodeStateDump.TakeAsync(client, recorded.Hashes, recorded.Dumps);
 
         found.MustEqual(recorded.Picture(), $"{archive} in {program}");
     }

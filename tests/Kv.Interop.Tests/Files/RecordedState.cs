@@ -16,9 +16,9 @@ public sealed class RecordedState(JsonElement fields)
     public bool AuthEnabled =>
         fields.TryGetProperty("auth", out JsonElement auth) && auth.GetProperty("enabled").GetBoolean();
 
-    public NodePicture Picture()
+    public NodeStateDump Picture()
     {
-        var picture = new NodePicture();
+        var picture = new NodeStateDump();
         picture.AddRevision(Revision);
         AddHash(picture, fields.GetProperty("hashkv_rev0"));
         foreach (JsonElement hash in ComparedHashes())
@@ -46,7 +46,7 @@ public sealed class RecordedState(JsonElement fields)
             hash => Number(hash, "revision") != compacted || !hash.TryGetProperty("error", out _));
     }
 
-    private static void AddHash(NodePicture picture, JsonElement hash)
+    private static void AddHash(NodeStateDump picture, JsonElement hash)
     {
         if (hash.TryGetProperty("error", out JsonElement error))
             picture.AddHashError(Number(hash, "revision"), error.GetString()!);
@@ -54,13 +54,13 @@ public sealed class RecordedState(JsonElement fields)
             picture.AddHash(Number(hash, "revision"), Number(hash, "hash"), Number(hash, "compact_revision"));
     }
 
-    private static void AddDump(NodePicture picture, JsonElement dump)
+    private static void AddDump(NodeStateDump picture, JsonElement dump)
     {
         foreach (JsonElement kv in dump.GetProperty("kvs").EnumerateArray())
         {
             string value = kv.TryGetProperty("value", out JsonElement bytes)
-                ? NodePicture.ValueText(bytes.GetBytesFromBase64())
-                : NodePicture.LongValueText((int)Number(kv, "value_len"), Text(kv, "value_sha256"));
+                ? NodeStateDump.ValueText(bytes.GetBytesFromBase64())
+                : NodeStateDump.LongValueText((int)Number(kv, "value_len"), Text(kv, "value_sha256"));
             picture.AddKey(
                 Number(dump, "revision"),
                 Text(kv, "key"),
@@ -72,18 +72,18 @@ public sealed class RecordedState(JsonElement fields)
         }
     }
 
-    private static void AddRole(NodePicture picture, JsonElement role)
+    private static void AddRole(NodeStateDump picture, JsonElement role)
     {
         string name = Text(role, "name");
         IEnumerable<string> permissions = role.GetProperty("perms").EnumerateArray().Select(permission =>
-            NodePicture.PermissionText(
+            NodeStateDump.PermissionText(
                 Text(permission, "permType", "READ"),
                 Text(permission, "key", ""),
                 Text(permission, "range_end", "")));
         picture.AddRole(name, name == "root" ? [] : permissions);
     }
 
-    private static void AddMember(NodePicture picture, JsonElement member) => picture.AddMember(
+    private static void AddMember(NodeStateDump picture, JsonElement member) => picture.AddMember(
         Id(member, "ID"),
         Text(member, "name", ""),
         Texts(member, "peerURLs"),

@@ -11,15 +11,15 @@ public sealed class SnapshotTests
     public static TheoryData<string> Recorded => ["3.4.23", "3.5.30", "3.6.13", "3.7.1"];
 
     [Fact]
-    public Task Etcd_restores_what_was_saved_from_ours() =>
+    public Task Etcd_restores_what_was_saved_from_kv_node() =>
         SaveAndRestoreAsync(NodeProgram.Ours, SnapshotTool.Etcdutl35, NodeProgram.Etcd35);
 
     [Fact]
-    public Task Ours_restores_what_was_saved_from_etcd() =>
+    public Task KvNode_restores_what_was_saved_from_etcd() =>
         SaveAndRestoreAsync(NodeProgram.Etcd35, SnapshotTool.Ours, NodeProgram.Ours);
 
     [Fact]
-    public Task Ours_restores_what_was_saved_from_ours() =>
+    public Task KvNode_restores_what_was_saved_from_kv_node() =>
         SaveAndRestoreAsync(NodeProgram.Ours, SnapshotTool.Ours, NodeProgram.Ours);
 
     /// <summary>Validates the comparison against etcd.</summary>
@@ -29,7 +29,7 @@ public sealed class SnapshotTests
 
     [Theory]
     [MemberData(nameof(Recorded))]
-    public async Task Ours_tells_of_a_recorded_snapshot_what_etcd_told(string version)
+    public async Task KvNode_reports_the_same_snapshot_status_as_etcd(string version)
     {
         using JsonDocument json = Fixture.Json($"{version}-expected");
         JsonElement recorded = json.RootElement.GetProperty("snapshot").GetProperty("snapshot_status");
@@ -44,7 +44,7 @@ public sealed class SnapshotTests
 
     [Theory]
     [MemberData(nameof(Recorded))]
-    public async Task Ours_restores_a_recorded_snapshot(string version)
+    public async Task KvNode_restores_a_recorded_snapshot(string version)
     {
         using JsonDocument json = Fixture.Json($"{version}-expected");
         JsonElement recorded = json.RootElement.GetProperty("snapshot");
@@ -55,7 +55,7 @@ public sealed class SnapshotTests
 
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
         using var client = new ApiClient(node.Url);
-        NodePicture found = await NodePicture.TakeAsync(client, [0], []);
+        NodeStateDump found = await NodeStateDump.TakeAsync(client, [0], []);
 
         long revision = recorded.GetProperty("taken_at_revision").GetInt64();
         string wanted = $"hashkv 0: {hash.GetProperty("hash")}, compacted {hash.GetProperty("compact_revision")}";
@@ -66,7 +66,7 @@ public sealed class SnapshotTests
     {
         using var folder = new TempDirectory();
         var settings = new NodeSettings(folder["saved.etcd"]);
-        (NodePicture before, long compacted) = await SaveAsync(saved, settings, folder);
+        (NodeStateDump before, long compacted) = await SaveAsync(saved, settings, folder);
 
         await CompareToolsAsync(folder);
         NodeSettings other = settings with { DataDirectory = folder["restored.etcd"] };
@@ -74,11 +74,11 @@ public sealed class SnapshotTests
         await using NodeProcess node = await NodeProcess.StartAsync(restored, other);
         using var client = new ApiClient(node.Url);
 
-        NodePicture after = await PictureAsync(client, compacted);
+        NodeStateDump after = await PictureAsync(client, compacted);
         after.MustEqual(before, $"{saved} restored by {tool} in {restored}");
     }
 
-    private static async Task<(NodePicture Before, long Compacted)> SaveAsync(
+    private static async Task<(NodeStateDump Before, long Compacted)> SaveAsync(
         NodeProgram program,
         NodeSettings settings,
         TempDirectory folder)
@@ -86,7 +86,7 @@ public sealed class SnapshotTests
         await using NodeProcess node = await NodeProcess.StartAsync(program, settings);
         using var client = new ApiClient(node.Url);
         long compacted = await new Workload(client).RunAsync();
-        NodePicture before = await PictureAsync(client, compacted);
+        NodeStateDump before = await PictureAsync(client, compacted);
         await SaveAsync(EtcdRelease.V34, node, folder["3.4.db"]);
         await SaveAsync(EtcdRelease.V35, node, folder["3.5.db"]);
         await node.StopAsync();
@@ -116,10 +116,10 @@ public sealed class SnapshotTests
         Assert.Equal(byEtcdutl, byEtcdctl);
     }
 
-    private static async Task<NodePicture> PictureAsync(ApiClient client, long compacted)
+    private static async Task<NodeStateDump> PictureAsync(ApiClient client, long compacted)
     {
-        long revision = await NodePicture.RevisionAsync(client);
+        long revision = await NodeStateDump.RevisionAsync(client);
         IReadOnlyList<long> revisions = Workload.Revisions(revision, compacted);
-        return await NodePicture.TakeAsync(client, revisions.Skip(1), revisions);
+        return await NodeStateDump.TakeAsync(client, revisions.Skip(1), revisions);
     }
 }

@@ -18,7 +18,7 @@ public sealed class GatewayLoadTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task A_large_range_is_never_held_whole()
+    public async Task A_large_range_response_is_never_fully_buffered()
     {
         const int Keys = 200;
         const int ValueBytes = 1 << 20;
@@ -37,7 +37,7 @@ public sealed class GatewayLoadTests
             }
         }
 
-        long before = NodeCost.Of(node).MemoryBytes;
+        long before = NodeResourceUsage.Of(node).MemoryBytes;
         using var client = new HttpClient();
         using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.Url, "/v3/kv/range"))
         {
@@ -53,7 +53,7 @@ public sealed class GatewayLoadTests
         while (await body.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false) is > 0 and int read)
         {
             length += read;
-            held = Math.Max(held, NodeCost.Of(node).MemoryBytes - before);
+            held = Math.Max(held, NodeResourceUsage.Of(node).MemoryBytes - before);
             end = (end + Encoding.ASCII.GetString(piece, 0, read))[^32..];
         }
 
@@ -63,7 +63,7 @@ public sealed class GatewayLoadTests
     }
 
     [Fact]
-    public async Task Bodies_that_have_yet_to_end_are_counted()
+    public async Task Incomplete_request_bodies_count_toward_the_in_flight_limit()
     {
         const int Sent = 2_000_000;
         using var folder = new TempDirectory();

@@ -21,7 +21,7 @@ public sealed class GatewayTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_watch_tells_of_each_change_in_a_line(NodeProgram program)
+    public async Task A_watch_returns_one_JSON_line_per_change(NodeProgram program)
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(program, new NodeSettings(folder["m1"]));
@@ -49,7 +49,7 @@ public sealed class GatewayTests
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(folder["m1"]));
         using var client = new HttpClient();
-        using var content = new OpenContent();
+        using var content = new OpenRequestBody();
         using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.Url, "/v3/watch"))
         {
             Content = content,
@@ -75,7 +75,7 @@ public sealed class GatewayTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Pages_and_hosts_of_strangers_are_kept_out(NodeProgram program)
+    public async Task Origins_and_hosts_outside_the_allowlists_are_denied(NodeProgram program)
     {
         using var folder = new TempDirectory();
         NodeSettings settings = new(folder["m1"]);
@@ -101,7 +101,7 @@ public sealed class GatewayTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_gateway_that_is_switched_off_is_not_there(NodeProgram program)
+    public async Task A_disabled_gateway_is_not_served(NodeProgram program)
     {
         using var folder = new TempDirectory();
         NodeSettings settings = new(folder["m1"]) { Extra = ["--enable-grpc-gateway=false"] };
@@ -118,7 +118,7 @@ public sealed class GatewayTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task The_name_in_a_certificate_is_nobody_to_the_gateway(NodeProgram program)
+    public async Task The_gateway_does_not_authenticate_by_certificate_common_name(NodeProgram program)
     {
         await using SecuredNode node = await SecuredNode.StartAsync(program, SecuredNode.DemandsClients);
         using HttpClient client = node.Client("alice");
@@ -141,7 +141,7 @@ public sealed class GatewayTests
     }
 
     [Fact]
-    public async Task The_gateway_moves_to_ports_for_HTTP_alone()
+    public async Task The_gateway_moves_to_HTTP_only_listeners_if_there_are_any()
     {
         using var folder = new TempDirectory();
         string apart = Loopback.NextAddress();

@@ -14,7 +14,7 @@ public sealed class HostileBodyTests
     private const int Rounds = 2000;
 
     [Fact]
-    public async Task Every_body_ends_in_a_status()
+    public async Task Every_malformed_body_gets_a_status_response()
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(folder["m1"]));
@@ -41,17 +41,17 @@ public sealed class HostileBodyTests
 
     [Theory]
     [Seeds(1)]
-    public async Task A_node_survives_bodies_that_were_altered_and_connections_that_end_anywhere(int seed)
+    public async Task A_node_survives_mutated_bodies_and_dropped_connections(int seed)
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(folder["m1"]));
         var random = new Random(seed);
-        WireLine[] lines = [.. WireLine.ReadAll()
+        RecordedExchange[] lines = [.. RecordedExchange.ReadAll()
             .Where(line => line is { Raw: null, Method: "POST" } && line.Request is not null)];
         string[] address = node.Endpoint.Split(':');
         for (int round = 0; round < Rounds; round++)
         {
-            WireLine line = lines[random.Next(lines.Length)];
+            RecordedExchange line = lines[random.Next(lines.Length)];
             byte[] body = Encoding.UTF8.GetBytes(line.Request!.ToJsonString());
             if (body.Length > 0)
                 body[random.Next(body.Length)] = (byte)random.Next(256);

@@ -18,7 +18,7 @@ public sealed class WebSocketTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_watch_is_asked_for_more_while_it_answers(NodeProgram program)
+    public async Task An_open_watch_accepts_further_requests(NodeProgram program)
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(program, new NodeSettings(folder["m1"]));
@@ -55,7 +55,7 @@ public sealed class WebSocketTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_text_in_pieces_is_one_request(NodeProgram program)
+    public async Task A_fragmented_message_is_one_request(NodeProgram program)
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(program, new NodeSettings(folder["m1"]));
@@ -68,7 +68,7 @@ public sealed class WebSocketTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Who_says_bearer_is_answered_so(NodeProgram program)
+    public async Task The_Bearer_subprotocol_is_echoed(NodeProgram program)
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(program, new NodeSettings(folder["m1"]));
@@ -79,7 +79,7 @@ public sealed class WebSocketTests
     }
 
     [Fact]
-    public async Task A_call_of_one_answer_gets_it_and_the_end()
+    public async Task A_unary_call_returns_its_response_and_closes_the_socket()
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(folder["m1"]));
@@ -91,7 +91,7 @@ public sealed class WebSocketTests
     }
 
     [Fact]
-    public async Task A_text_that_is_no_request_ends_the_call_with_the_reason()
+    public async Task An_invalid_message_ends_the_call_with_an_error()
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(folder["m1"]));

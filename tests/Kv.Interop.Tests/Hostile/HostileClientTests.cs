@@ -26,11 +26,11 @@ public sealed class HostileClientTests
 
     [Theory]
     [Seeds(1)]
-    public async Task A_node_survives_ten_thousand_requests_that_were_altered(int seed)
+    public async Task A_node_survives_ten_thousand_mutated_requests(int seed)
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartAsync(folder);
-        var before = NodeCost.Of(node);
+        var before = NodeResourceUsage.Of(node);
         var random = new Random(seed);
         var requests = new HostileRequests(random);
         for (int connection = 0; connection < Connections; connection++)
@@ -41,11 +41,11 @@ public sealed class HostileClientTests
 
     [Theory]
     [Seeds(1)]
-    public async Task A_node_survives_a_thousand_connections_that_end_anywhere(int seed)
+    public async Task A_node_survives_a_thousand_randomly_dropped_connections(int seed)
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartAsync(folder);
-        var before = NodeCost.Of(node);
+        var before = NodeResourceUsage.Of(node);
         var random = new Random(seed);
         var requests = new HostileRequests(random);
         var open = new Queue<Socket>();
@@ -64,13 +64,13 @@ public sealed class HostileClientTests
     }
 
     [Fact]
-    public async Task Watch_clients_that_do_not_read_cost_a_bounded_amount_and_nobody_but_themselves()
+    public async Task Stalled_watch_clients_use_bounded_memory_and_do_not_affect_others()
     {
         const int SilentClients = 40;
         const int Revisions = 400;
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartAsync(folder);
-        var before = NodeCost.Of(node);
+        var before = NodeResourceUsage.Of(node);
         Socket[] silent = [.. Enumerable.Range(0, SilentClients).Select(_ => WatchInSilence(node))];
         await Processes.Metrics.WaitForAsync(node.Url, "etcd_debugging_mvcc_watcher_total", SilentClients);
 
@@ -89,7 +89,7 @@ public sealed class HostileClientTests
 
         seen.AddRange(await ReadAsync(reader, until: 1 + Revisions));
         Assert.Equal(Enumerable.Range(2, Revisions).Select(revision => (long)revision), seen);
-        Assert.InRange(NodeCost.Of(node).MemoryBytes - before.MemoryBytes, long.MinValue, 2 * MemoryMaxBytes);
+        Assert.InRange(NodeResourceUsage.Of(node).MemoryBytes - before.MemoryBytes, long.MinValue, 2 * MemoryMaxBytes);
         foreach (Socket socket in silent)
             socket.Dispose();
         await Processes.Metrics.WaitForAsync(node.Url, "etcd_debugging_mvcc_watcher_total", 1);
@@ -111,7 +111,7 @@ public sealed class HostileClientTests
             }
 
             // Every call must finish, valid or not. Then send a watch, which only the client can end.
-            new StreamEnds(socket).Await(CallsPerConnection);
+            new StreamEndReader(socket).Await(CallsPerConnection);
             foreach (byte[] frame in requests.Watch((2 * CallsPerConnection) + 1))
                 socket.Send(frame);
         }
@@ -165,7 +165,7 @@ public sealed class HostileClientTests
         return revisions;
     }
 
-    private static async Task MustBeWellAsync(NodeProcess node, NodeCost before)
+    private static async Task MustBeWellAsync(NodeProcess node, NodeResourceUsage before)
     {
         using var client = new ApiClient(node.Url);
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("well"), Value = ByteString.CopyFromUtf8("yes") };
@@ -177,10 +177,10 @@ public sealed class HostileClientTests
 
         using var timer = new PeriodicTimer(Look);
         DateTime end = DateTime.UtcNow + Patience;
-        NodeCost now;
+        NodeResourceUsage now;
         do
         {
-            now = NodeCost.Of(node);
+            now = NodeResourceUsage.Of(node);
         }
         while (now.Descriptors > before.Descriptors + DescriptorsMax
             && DateTime.UtcNow < end && await timer.WaitForNextTickAsync());

@@ -20,7 +20,7 @@ public sealed class HostilePeerTests
     private static readonly string[] Alarming = ["unexpected exception while", "stopping after a fatal error"];
 
     [Fact]
-    public async Task Nobody_is_ended_by_what_is_posted_in_the_name_of_another()
+    public async Task Forged_peer_messages_crash_no_member()
     {
         await using TestCluster cluster = await StartAsync();
         await using var writer = new SteadyWriter("k", () => [.. cluster.Nodes.Values]);
@@ -31,7 +31,7 @@ public sealed class HostilePeerTests
         foreach ((int at, NodeProcess node) in cluster.Nodes.Values.Index())
         {
             StatusResponse now = await cluster.StatusAsync(node.Settings.Name);
-            var lies = new PeerLies(now.Header.ClusterId, now.RaftTerm, now.Leader);
+            var lies = new ForgedPeerMessages(now.Header.ClusterId, now.RaftTerm, now.Leader);
             await lies.TellAsync(node, to: ids[at], from: ids[(at + 1) % ids.Length]);
             await writer.MoreAsync(Writes, Patience);
         }
@@ -46,7 +46,7 @@ public sealed class HostilePeerTests
     /// </summary>
     [Theory]
     [Seeds(1)]
-    public async Task A_member_that_has_gone_mad_harms_nobody(int seed)
+    public async Task A_misbehaving_peer_does_not_harm_the_other_members(int seed)
     {
         await using TestCluster cluster = await StartAsync();
         await cluster.LeadAsync("m1");
@@ -64,7 +64,7 @@ public sealed class HostilePeerTests
         }
 
         await cluster.KillAsync("m3");
-        var answers = new MadAnswers(new Random(seed), recordings);
+        var answers = new BrokenPeerResponses(new Random(seed), recordings);
         await using (var peer = new RawPeer(answers.AnswerAsync, IPEndPoint.Parse(mad.PeerAddress)))
         {
             await cluster.UntilAsync("it was asked often", () => Task.FromResult(peer.Requests >= 100));

@@ -96,14 +96,14 @@ public sealed class RefusalTests
     ];
 
     [Fact]
-    public async Task What_kills_an_etcd_is_refused() => Assert.Equal(
+    public async Task Requests_that_crash_etcd_are_rejected() => Assert.Equal(
         "KV/Range, an unknown order: 3 etcdserver: invalid sort option\n" +
         "KV/Range, an unknown target: 3 etcdserver: invalid sort option\n" +
         "Maintenance/Alarm, an unknown action: 3 etcdserver: unknown alarm action\n",
         await AnswersAsync(NodeProgram.Ours, Deadly));
 
     [Fact]
-    public async Task What_no_decent_client_sends_is_answered_as_by_a_real_etcd()
+    public async Task Invalid_requests_get_the_same_responses_as_from_etcd()
     {
         string theirs = await AnswersAsync(NodeProgram.Etcd35, Requests);
         string ours = await AnswersAsync(NodeProgram.Ours, Requests);

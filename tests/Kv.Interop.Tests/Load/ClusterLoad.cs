@@ -27,11 +27,11 @@ internal sealed class ClusterLoad : IAsyncDisposable
     private readonly Task[] _running;
     private readonly long _lease;
 
-    private ClusterLoad(KnownMembers members, RevisionBook book, long lease, int watches, int seed)
+    private ClusterLoad(KnownMembers members, WatchedHistory book, long lease, int watches, int seed)
     {
         Members = members;
         Book = book;
-        Watches = [.. Enumerable.Range(0, watches).Select(number => new BookWatch(book, members, number))];
+        Watches = [.. Enumerable.Range(0, watches).Select(number => new HistoryWatcher(book, members, number))];
         _lease = lease;
         _clients = [.. Enumerable.Range(1, Clients)
             .Select(number => new LoadClient(number, members, book, new Random((seed * 100) + number)))];
@@ -41,10 +41,10 @@ internal sealed class ClusterLoad : IAsyncDisposable
 
     public KnownMembers Members { get; }
 
-    public RevisionBook Book { get; }
+    public WatchedHistory Book { get; }
 
     /// <summary>Watch number n starts on member number n.</summary>
-    public IReadOnlyList<BookWatch> Watches { get; }
+    public IReadOnlyList<HistoryWatcher> Watches { get; }
 
     public int Answered => _clients.Sum(client => client.Answered);
 
@@ -55,7 +55,7 @@ internal sealed class ClusterLoad : IAsyncDisposable
             await members.AskAsync<LeaseGrantResponse>(0, "Lease/LeaseGrant", new LeaseGrantRequest { TTL = KeptTtl });
         var put = new PutRequest { Key = ByteString.CopyFromUtf8(KeptKey), Lease = lease.ID };
         PutResponse first = await members.AskAsync<PutResponse>(0, "KV/Put", put);
-        return new ClusterLoad(members, new RevisionBook(first.Header.Revision), lease.ID, watches, seed);
+        return new ClusterLoad(members, new WatchedHistory(first.Header.Revision), lease.ID, watches, seed);
     }
 
     /// <summary>Runs the load for this long. Throws immediately if a client fails.</summary>
@@ -95,7 +95,7 @@ internal sealed class ClusterLoad : IAsyncDisposable
 
     /// <summary>Stops the load, waits for leases to expire and watchers to catch up, then verifies all responses.
     /// </summary>
-    public async Task MustHaveBeenRightAsync()
+    public async Task MustBeConsistentAsync()
     {
         await _stop.CancelAsync();
         await Task.WhenAll(_running);
@@ -115,7 +115,7 @@ internal sealed class ClusterLoad : IAsyncDisposable
     {
         await _stop.CancelAsync();
         await Task.WhenAll(_running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        foreach (BookWatch watch in Watches)
+        foreach (HistoryWatcher watch in Watches)
             await watch.DisposeAsync();
         _stop.Dispose();
         Members.Dispose();

@@ -80,7 +80,7 @@ internal sealed class KnownMembers : IDisposable
     /// <summary>Records a request error as either allowed or a failure.</summary>
     public void Judge(NodeProcess member, string method, Exception fault)
     {
-        bool isExcused = Excuses.Cover(member.Program, fault, _leaving.ContainsKey(member));
+        bool isExcused = AllowedErrors.Cover(member.Program, fault, _leaving.ContainsKey(member));
         string line = $"{member.Settings.Name} ({member.Program}) {method}: {fault.Message}";
         (isExcused ? _excused : _failures).AddOrUpdate(line, 1, static (_, count) => count + 1);
         if (isExcused && fault is not ApiException { Code: >= 0 })

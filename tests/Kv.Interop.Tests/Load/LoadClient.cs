@@ -8,7 +8,7 @@ namespace Kv.Interop.Tests.Load;
 
 /// <summary>A client that runs a sequential mix of key and lease operations on random members. Its responses are
 /// recorded for comparison with the watch events.</summary>
-internal sealed class LoadClient(int number, KnownMembers members, RevisionBook book, Random random)
+internal sealed class LoadClient(int number, KnownMembers members, WatchedHistory book, Random random)
 {
     public const string Expiring = "expiring/";
 

@@ -70,7 +70,7 @@ public sealed class EtcdNameTests : IDisposable
     }
 
     [Fact]
-    public async Task Its_version_is_told_as_etcd_tells_it()
+    public async Task The_version_output_has_the_format_of_etcd()
     {
         ProgramRun run = (await Etcd.RunAsync("--version")).MustSucceed();
         ProgramRun real = (await NodeProgram.Etcd35.RunAsync("--version")).MustSucceed();
@@ -80,7 +80,7 @@ public sealed class EtcdNameTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_wrong_is_told_under_the_name_it_was_called_by()
+    public async Task Usage_errors_use_the_invoked_program_name()
     {
         ProgramRun run = await Etcd.RunAsync("--nonsense");
         Assert.Equal(2, run.ExitCode);
@@ -89,7 +89,7 @@ public sealed class EtcdNameTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_a_directory_data_lies_where_etcd_puts_them()
+    public async Task The_default_data_directory_matches_that_of_etcd()
     {
         var settings = new NodeSettings(_folder["unused"]) { Name = "somebody" };
         string[] kept =
@@ -103,7 +103,7 @@ public sealed class EtcdNameTests : IDisposable
         try
         {
             var output = new ProcessOutput(node);
-            Assert.True(await output.SaysAsync("ready to serve client requests", Patience), output.Text);
+            Assert.True(await output.WaitForOutputAsync("ready to serve client requests", Patience), output.Text);
             Assert.True(Directory.Exists(_folder["somebody.etcd/member/snap"]));
         }
         finally
@@ -129,7 +129,7 @@ public sealed class EtcdNameTests : IDisposable
     {
         var authority = new TestAuthority();
         string[] hosts = [settings.ClientAddress.Split(':')[0], settings.PeerAddress.Split(':')[0]];
-        authority.Issue("server", new CertificateWishes { Hosts = hosts })
+        authority.Issue("server", new TestCertificateOptions { Hosts = hosts })
             .WriteTo(_folder["server.crt"], _folder["server.key"]);
         authority.Issue("client").WriteTo(_folder["client.crt"], _folder["client.key"]);
         File.WriteAllText(_folder["ca.crt"], authority.Pem);

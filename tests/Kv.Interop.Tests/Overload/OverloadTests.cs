@@ -35,7 +35,7 @@ public sealed class OverloadTests
     private static readonly double GoodputLeast = Setting("KV_OVERLOAD_GOODPUT", 0.1);
 
     [Fact]
-    public async Task Four_times_the_load_leaves_the_work_the_leader_the_leases_and_the_memory()
+    public async Task Fourfold_overload_preserves_goodput_leader_leases_and_memory_bounds()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
             [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours],
@@ -47,12 +47,12 @@ public sealed class OverloadTests
 
         await WarmUpAsync(leader);
         Goodput best = await MeasureAsync(leader, double.PositiveInfinity, openMax: 50, Measured);
-        long memoryBefore = NodeCost.Of(leader).MemoryBytes;
+        long memoryBefore = NodeResourceUsage.Of(leader).MemoryBytes;
         long revoked = await leases.GrantAsync("revoked");
         Task<Goodput> overload = MeasureAsync(leader, Factor * best.DonePerSecond / Connections, OpenMax, Overloaded);
         await leases.RevokeAsync(revoked);
         Goodput left = await overload;
-        long memory = NodeCost.Of(leader).MemoryBytes;
+        long memory = NodeResourceUsage.Of(leader).MemoryBytes;
 
         // Measure the peak again, because other load on the machine may have changed.
         Goodput after = await MeasureAsync(leader, double.PositiveInfinity, openMax: 50, Measured);
@@ -71,7 +71,7 @@ public sealed class OverloadTests
     }
 
     [Fact]
-    public async Task More_than_may_be_under_way_is_refused_and_who_is_first_in_line_is_not()
+    public async Task Excess_requests_are_shed_but_priority_methods_are_not()
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(folder["m1"])
@@ -80,7 +80,8 @@ public sealed class OverloadTests
         });
         await using KeptLeases leases = await KeptLeases.StartAsync(node.Url);
         long revoked = await leases.GrantAsync("revoked");
-        await using (var flow = new PutFlow(IPEndPoint.Parse(node.Endpoint), Put, double.PositiveInfinity, OpenMax))
+        await using (var flow =
+            new PutLoadGenerator(IPEndPoint.Parse(node.Endpoint), Put, double.PositiveInfinity, OpenMax))
         {
             await flow.UntilAsync(() => flow is { Done: > 100, Refused: > 100 }, WarmupMax);
             using var client = new ApiClient(node.Url);
@@ -117,7 +118,8 @@ public sealed class OverloadTests
 
     private static async Task WarmUpAsync(NodeProcess node)
     {
-        await using var flow = new PutFlow(IPEndPoint.Parse(node.Endpoint), Put, double.PositiveInfinity, OpenMax);
+        await using var flow =
+            new PutLoadGenerator(IPEndPoint.Parse(node.Endpoint), Put, double.PositiveInfinity, OpenMax);
         await flow.UntilAsync(() => flow.Done > WarmupPuts, WarmupMax);
     }
 
@@ -126,8 +128,8 @@ public sealed class OverloadTests
 
     private static async Task<Goodput> MeasureAsync(NodeProcess node, double perSecond, int openMax, TimeSpan time)
     {
-        PutFlow[] flows = [.. Enumerable.Range(0, Connections)
-            .Select(_ => new PutFlow(IPEndPoint.Parse(node.Endpoint), Put, perSecond, openMax))];
+        PutLoadGenerator[] flows = [.. Enumerable.Range(0, Connections)
+            .Select(_ => new PutLoadGenerator(IPEndPoint.Parse(node.Endpoint), Put, perSecond, openMax))];
         using (var timer = new PeriodicTimer(time))
             await timer.WaitForNextTickAsync(TestContext.Current.CancellationToken);
         double seconds = time.TotalSeconds;
@@ -135,7 +137,7 @@ public sealed class OverloadTests
             flows.Sum(flow => flow.Sent) / seconds,
             flows.Sum(flow => flow.Done) / seconds,
             flows.Sum(flow => flow.Refused) / seconds);
-        foreach (PutFlow flow in flows)
+        foreach (PutLoadGenerator flow in flows)
             await flow.DisposeAsync();
         return found;
     }

@@ -57,7 +57,7 @@ public sealed class NodeProcess : IAsyncDisposable
         NodeProcess node = Launch(program, settings);
         try
         {
-            if (!await node._output.SaysAsync(ReadyLine, StartMax))
+            if (!await node._output.WaitForOutputAsync(ReadyLine, StartMax))
                 throw new InvalidOperationException($"{program} does not serve.\n{node.Output}");
 
             return node;
@@ -74,7 +74,7 @@ public sealed class NodeProcess : IAsyncDisposable
     public static async Task<NodeProcess> StartToFailAsync(NodeProgram program, NodeSettings settings)
     {
         NodeProcess node = Launch(program, settings);
-        if (await node._output.SaysAsync(ReadyLine, StartMax))
+        if (await node._output.WaitForOutputAsync(ReadyLine, StartMax))
         {
             await node.DisposeAsync();
             Assert.Fail($"{program} was to stop, but serves.\n{node.Output}");
@@ -88,10 +88,11 @@ public sealed class NodeProcess : IAsyncDisposable
 
     /// <summary>Waits for an output line containing <paramref name="text"/>. Returns false if the node exits or the
     /// wait times out.</summary>
-    public Task<bool> SaysAsync(string text, TimeSpan within) => _output.SaysAsync(text, within);
+    public Task<bool> WaitForOutputAsync(string text, TimeSpan within) => _output.WaitForOutputAsync(text, within);
 
     /// <summary>Waits for an output line that matches <paramref name="isIt"/>.</summary>
-    public Task<bool> SaysAsync(Predicate<string> isIt, TimeSpan within) => _output.SaysAsync(isIt, within);
+    public Task<bool> WaitForOutputAsync(Predicate<string> isIt, TimeSpan within) =>
+        _output.WaitForOutputAsync(isIt, within);
 
     /// <summary>Sends SIGTERM and waits for the process to exit.</summary>
     public async Task StopAsync()

@@ -35,11 +35,11 @@ public sealed class ProcessOutput
 
     /// <summary>Whether a line containing <paramref name="text"/> was printed, or is printed within the timeout.
     /// </summary>
-    public Task<bool> SaysAsync(string text, TimeSpan within) =>
-        SaysAsync(line => line.Contains(text, StringComparison.Ordinal), within);
+    public Task<bool> WaitForOutputAsync(string text, TimeSpan within) =>
+        WaitForOutputAsync(line => line.Contains(text, StringComparison.Ordinal), within);
 
     /// <summary>Whether a matching line was printed, or is printed within the timeout.</summary>
-    public async Task<bool> SaysAsync(Predicate<string> isIt, TimeSpan within)
+    public async Task<bool> WaitForOutputAsync(Predicate<string> isIt, TimeSpan within)
     {
         Task<bool> said;
         lock (_gate)

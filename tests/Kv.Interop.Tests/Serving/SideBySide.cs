@@ -41,14 +41,14 @@ internal static class SideBySide
     }
 
     public static async Task MustSayAsync(this NodeProcess node, string text) =>
-        Assert.True(await node.SaysAsync(text, Patience), node.Output);
+        Assert.True(await node.WaitForOutputAsync(text, Patience), node.Output);
 
     /// <summary>Writes ca.pem, cert.pem and key.pem, and returns the flags that serve clients with them.</summary>
     public static string[] WriteCertificate(TempDirectory folder, params string[] hosts)
     {
         var authority = new TestAuthority();
         File.WriteAllText(folder["ca.pem"], authority.Pem);
-        authority.Issue("member", new CertificateWishes { Hosts = [.. hosts.Select(host => host.Split(':')[0])] })
+        authority.Issue("member", new TestCertificateOptions { Hosts = [.. hosts.Select(host => host.Split(':')[0])] })
             .WriteTo(folder["cert.pem"], folder["key.pem"]);
         return [$"--cert-file={folder["cert.pem"]}", $"--key-file={folder["key.pem"]}"];
     }

@@ -125,7 +125,7 @@ public sealed class TcpGatewayTests
         public string Address { get; }
 
         public async Task MustSayAsync(string text) =>
-            Assert.True(await _output.SaysAsync(text, Patience), _output.Text);
+            Assert.True(await _output.WaitForOutputAsync(text, Patience), _output.Text);
 
         /// <summary>The sorted names of the lone members that two connections reach.</summary>
         public async Task<string[]> AskTwiceAsync(params string[] flags)

@@ -21,10 +21,10 @@ public sealed class ClusterSessionTests
     private static readonly TimeSpan AgeMin = TimeSpan.FromSeconds(6);
 
     [Fact]
-    public Task A_session_with_three_of_ours_reads_as_one_with_three_etcds() => CompareAsync("cluster", Script, AgeMin);
+    public Task A_session_with_three_kv_nodes_matches_three_etcds() => CompareAsync("cluster", Script, AgeMin);
 
     [Fact]
-    public Task Alarms_and_a_saved_snapshot_read_as_with_three_etcds() =>
+    public Task Alarm_and_snapshot_output_matches_three_etcds() =>
         CompareAsync("space", Read("space"), TimeSpan.Zero, "--quota-backend-bytes", $"{QuotaBytes}");
 
     [Fact]

@@ -11,7 +11,7 @@ public sealed class RecordedSessionTests
     private const string RecordedPeer = "127.0.0.1:26021";
 
     [Fact]
-    public Task Ours_answers_as_recorded() => ReplayAsync(NodeProgram.Ours, RecordedExclusions.OfOurs);
+    public Task KvNode_answers_as_recorded() => ReplayAsync(NodeProgram.Ours, RecordedExclusions.OfOurs);
 
     /// <summary>Validates the replay against etcd, apart from version differences.</summary>
     [Fact]

@@ -15,13 +15,13 @@ public sealed class SessionTests
 
     [Theory]
     [MemberData(nameof(Clients))]
-    public async Task A_session_with_ours_reads_as_one_with_etcd(EtcdRelease client)
+    public async Task A_session_with_kv_node_matches_one_with_etcd(EtcdRelease client)
     {
         await CompareAsync(client, NodeProgram.Etcd35, NodeProgram.Ours);
     }
 
     [Fact]
-    public async Task A_session_with_etcd_repeats_itself()
+    public async Task A_session_with_etcd_is_deterministic()
     {
         await CompareAsync(EtcdRelease.V35, NodeProgram.Etcd35, NodeProgram.Etcd35);
     }

@@ -21,14 +21,14 @@ public sealed class SessionTextTests
         """;
 
     [Fact]
-    public void A_hash_that_begins_with_a_zero_makes_no_difference()
+    public void Normalization_ignores_a_leading_zero_in_a_hash()
     {
         Assert.Equal(SessionText.Plain(Long), SessionText.Plain(Short));
         Assert.Equal(SessionText.Plain(Long.Replace('─', '-')), SessionText.Plain(Short.Replace('─', '-')));
     }
 
     [Fact]
-    public void Other_values_do()
+    public void Normalization_keeps_differences_in_other_values()
     {
         string other = Long.Replace(" 11 ", " 12 ", StringComparison.Ordinal);
         Assert.NotEqual(SessionText.Plain(Long), SessionText.Plain(other));

@@ -174,7 +174,7 @@ public sealed class S3AccessTests : IAsyncLifetime
     {
         await _proxy.DisposeAsync();
         _proxy = await S3FaultProxy.StartAsync(_server, seed: 1, host =>
-            authority.Issue("s3", new CertificateWishes { Hosts = [name ?? host] }).Certificate);
+            authority.Issue("s3", new TestCertificateOptions { Hosts = [name ?? host] }).Certificate);
     }
 
     private async Task MustTakeRestoreAndDeleteAsync()

@@ -29,7 +29,7 @@ public sealed class S3Tests(ITestOutputHelper output)
 
     [Theory]
     [Seeds(1)]
-    public async Task A_snapshot_is_kept_read_and_deleted_at_a_store_that_fails_by_chance(int seed)
+    public async Task A_snapshot_is_saved_read_and_deleted_despite_random_S3_faults(int seed)
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartNodeAsync(folder);
@@ -64,7 +64,7 @@ public sealed class S3Tests(ITestOutputHelper output)
 
     [Theory]
     [Seeds(1)]
-    public async Task What_another_has_put_there_is_never_overwritten_nor_deleted(int seed)
+    public async Task A_foreign_object_is_never_overwritten_or_deleted(int seed)
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartNodeAsync(folder, values: 1);
@@ -120,7 +120,7 @@ public sealed class S3Tests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Credentials_that_are_wrong_and_a_bucket_that_is_missing_are_told()
+    public async Task Wrong_credentials_and_a_missing_bucket_are_reported()
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartNodeAsync(folder, values: 1);
@@ -145,7 +145,7 @@ public sealed class S3Tests(ITestOutputHelper output)
 
     /// <summary>An ETag is opaque; not all S3 services use an MD5 hash.</summary>
     [Fact]
-    public async Task A_store_whose_etags_are_no_hashes_is_as_good_as_another()
+    public async Task A_store_whose_ETags_are_not_hashes_is_supported()
     {
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartNodeAsync(folder, values: 1);

@@ -52,7 +52,7 @@ public sealed class JoiningTests : IDisposable
         await using (await NodeProcess.StartAsync(NodeProgram.Ours, second))
         {
             // After a linearizable read, the first member knows that the second has started.
-            Assert.True(await staying.SaysAsync("ready to serve", IsolatedServer.Deadline));
+            Assert.True(await staying.WaitForOutputAsync("ready to serve", IsolatedServer.Deadline));
             (await ProgramRun.StartAsync(EtcdRelease.V35.Etcdctl, ["--endpoints", staying.Endpoint, "get", "k"]))
                 .MustSucceed();
         }
@@ -62,7 +62,7 @@ public sealed class JoiningTests : IDisposable
         Assert.Contains("has already been bootstrapped", refused.Output);
 
         await using var renewed = NodeProcess.Launch(NodeProgram.Ours, empty with { Token = "renewed" });
-        Assert.True(await renewed.SaysAsync("starting local member", IsolatedServer.Deadline), renewed.Output);
+        Assert.True(await renewed.WaitForOutputAsync("starting local member", IsolatedServer.Deadline), renewed.Output);
     }
 
     public void Dispose() => _folder.Dispose();

@@ -41,7 +41,7 @@ public sealed class SettingsTests : IAsyncLifetime
     {
         var authority = new TestAuthority();
         await File.WriteAllTextAsync(_folder["ca.crt"], authority.Pem);
-        authority.Issue("member", new CertificateWishes { Hosts = ["127.0.0.1"] })
+        authority.Issue("member", new TestCertificateOptions { Hosts = ["127.0.0.1"] })
             .WriteTo(_folder["member.crt"], _folder["member.key"]);
         await using var first = new IsolatedServer(NodeProgram.Etcd35, "etcd --data-dir ../used.etcd", _folder["0"]);
         Assert.True(await first.BecomesReadyAsync(), first.Output.Text);

@@ -38,13 +38,13 @@ public sealed class SystemdTests : IDisposable
         var second = new NodeSettings(_folder["m2"]) { Name = "m2" };
         string members = $"m1={first.PeerUrl},m2={second.PeerUrl}";
         await using var waiting = NodeProcess.Launch(NodeProgram.Ours, first with { InitialCluster = members });
-        Assert.True(await waiting.SaysAsync("starting local member", IsolatedServer.Deadline), waiting.Output);
+        Assert.True(await waiting.WaitForOutputAsync("starting local member", IsolatedServer.Deadline), waiting.Output);
         Assert.Equal(0, systemd.Available);
 
         await using var other = NodeProcess.Launch(NodeProgram.Ours, second with { InitialCluster = members });
 
         Assert.Equal("READY=1", await IsolatedServer.ReceiveAsync(systemd));
-        Assert.True(await waiting.SaysAsync("successfully notified init daemon", IsolatedServer.Deadline));
+        Assert.True(await waiting.WaitForOutputAsync("successfully notified init daemon", IsolatedServer.Deadline));
         Assert.Matches("(?s)published local member.*notifying init daemon", waiting.Output);
     }
 
@@ -53,7 +53,7 @@ public sealed class SystemdTests : IDisposable
     {
         await using var server = new IsolatedServer(NodeProgram.Ours, "NOTIFY_SOCKET=/run/absent etcd", _folder["s"]);
 
-        Assert.True(await server.Output.SaysAsync("failed to notify systemd", IsolatedServer.Deadline));
+        Assert.True(await server.Output.WaitForOutputAsync("failed to notify systemd", IsolatedServer.Deadline));
         Assert.Contains("\"health\":\"true\"", (await server.QueryAsync())[0]);
     }
 
@@ -83,7 +83,7 @@ public sealed class SystemdTests : IDisposable
             "ETCD_DISCOVERY_USER=root:hidden etcd --log-outputs systemd/journal --discovery-password hidden",
             _folder["s"]);
 
-        Assert.True(await server.Output.SaysAsync("starting an etcd server", IsolatedServer.Deadline));
+        Assert.True(await server.Output.WaitForOutputAsync("starting an etcd server", IsolatedServer.Deadline));
         Assert.DoesNotContain("hidden", server.Output.Text);
     }
 

@@ -1,4 +1,4 @@
-using Kv.Interop.Tests.Figures;
+using Kv.Interop.Tests.Monitoring;
 using Kv.Interop.Tests.Processes;
 using Kv.Testing;
 
@@ -21,7 +21,7 @@ public sealed class ExportTests
     }
 
     [Fact]
-    public async Task What_can_be_scraped_is_exported_too_and_the_runtime_with_it()
+    public async Task Scraped_metrics_and_runtime_metrics_are_exported()
     {
         using var folder = new TempDirectory();
         await using var collector = OtlpCollector.Start();
@@ -88,13 +88,13 @@ public sealed class ExportTests
 
     /// <summary>A failing collector must delay neither writes nor shutdown.</summary>
     [Theory]
-    [InlineData(CollectorMood.Hanging)]
-    [InlineData(CollectorMood.Failing)]
+    [InlineData(CollectorBehavior.Hanging)]
+    [InlineData(CollectorBehavior.Failing)]
     [InlineData(null)] // no collector
-    public async Task Writes_go_on_while_a_collector_takes_nothing_and_the_loss_is_told(CollectorMood? mood)
+    public async Task Writes_continue_while_the_collector_fails_and_dropped_spans_are_logged(CollectorBehavior? mood)
     {
         using var folder = new TempDirectory();
-        await using var collector = OtlpCollector.Start(mood ?? CollectorMood.Taking);
+        await using var collector = OtlpCollector.Start(mood ?? CollectorBehavior.Taking);
         if (mood is null)
             await collector.DisposeAsync();
         NodeSettings settings = new NodeSettings(folder["m1"]) { Environment = TracedNode.Variables(collector.Url) }
@@ -106,7 +106,7 @@ public sealed class ExportTests
         for (int put = 0; put < Puts; put++)
             await TracedNode.PutAsync(node);
 
-        Assert.True(await node.SaysAsync("dropped telemetry", LineMax), node.Output);
+        Assert.True(await node.WaitForOutputAsync("dropped telemetry", LineMax), node.Output);
         Assert.Equal(Puts, await Processes.Metrics.ReadAsync(node.Url, "etcd_mvcc_put_total"));
         await node.StopAsync(); // fails if shutdown is slow
         Assert.Contains("closed etcd server", node.Output);

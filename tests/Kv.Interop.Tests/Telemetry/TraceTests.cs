@@ -12,7 +12,7 @@ public sealed class TraceTests
     private const int ServerKind = 2;
 
     [Fact]
-    public async Task A_put_is_seen_from_its_call_to_the_store_within_the_trace_of_its_client()
+    public async Task A_put_is_traced_from_call_to_store_within_the_client_trace()
     {
         using var folder = new TempDirectory();
         await using var collector = OtlpCollector.Start();
@@ -46,7 +46,7 @@ public sealed class TraceTests
     }
 
     [Fact]
-    public async Task A_put_through_a_follower_is_one_trace_and_the_log_of_each_member_names_its_place()
+    public async Task A_put_through_a_follower_is_one_trace_and_each_member_has_a_span_for_its_index()
     {
         await using var collector = OtlpCollector.Start();
         await using TestCluster cluster = await TestCluster.StartAsync(
@@ -98,7 +98,7 @@ public sealed class TraceTests
     }
 
     [Fact]
-    public async Task A_client_that_samples_decides_for_the_node()
+    public async Task The_node_follows_the_sampling_decision_of_the_client()
     {
         using var folder = new TempDirectory();
         await using var collector = OtlpCollector.Start();

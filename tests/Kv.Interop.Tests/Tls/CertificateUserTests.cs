@@ -18,7 +18,7 @@ public sealed class CertificateUserTests : IDisposable
     private readonly Dictionary<string, string> _endPoints = [];
 
     [Fact]
-    public async Task A_common_name_is_a_user_at_every_member_whoever_leads()
+    public async Task A_common_name_authenticates_on_every_member_under_any_leader()
     {
         File.WriteAllText(_folder["ca.crt"], _authority.Pem);
         foreach (string user in Users)
@@ -54,7 +54,7 @@ public sealed class CertificateUserTests : IDisposable
         string host = settings.ClientAddress.Split(':')[0];
         string endPoint = $"https://{Loopback.NextAddress()}";
         _endPoints[settings.Name] = endPoint;
-        var wishes = new CertificateWishes { Hosts = [host, new Uri(endPoint).Host] };
+        var wishes = new TestCertificateOptions { Hosts = [host, new Uri(endPoint).Host] };
         string certificate = _folder[settings.Name + ".crt"];
         string key = _folder[settings.Name + ".key"];
         _authority.Issue(settings.Name, wishes).WriteTo(certificate, key);

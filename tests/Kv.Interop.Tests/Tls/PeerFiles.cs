@@ -15,7 +15,7 @@ internal sealed class PeerFiles : IDisposable
     private const string Source = "127.0.0.1";
 
     private readonly TempDirectory _folder = new();
-    private readonly Dictionary<string, CertificateWishes> _members = [];
+    private readonly Dictionary<string, TestCertificateOptions> _members = [];
 
     public PeerFiles() => Trust(Authority);
 
@@ -29,7 +29,7 @@ internal sealed class PeerFiles : IDisposable
     public NodeSettings Complete(NodeSettings settings, params string[] flags)
     {
         string name = settings.Name;
-        _members[name] = new CertificateWishes { Hosts = [settings.PeerAddress.Split(':')[0], Source] };
+        _members[name] = new TestCertificateOptions { Hosts = [settings.PeerAddress.Split(':')[0], Source] };
         Issue(name);
         return settings with
         {

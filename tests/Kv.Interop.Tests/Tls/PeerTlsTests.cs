@@ -17,7 +17,7 @@ public sealed class PeerTlsTests
     public static TheoryData<NodeProgram> Programs => [NodeProgram.Ours, NodeProgram.Etcd35];
 
     [Fact]
-    public async Task Three_of_ours_write_lose_one_and_agree()
+    public async Task Three_kv_nodes_with_peer_TLS_stay_consistent_after_losing_one()
     {
         using var files = new PeerFiles();
         await using TestCluster cluster =
@@ -33,13 +33,13 @@ public sealed class PeerTlsTests
         await writer.MoreAsync(20, LoadMax);
         await writer.MustAllBeAtAsync(cluster.Nodes["m1"]);
         await cluster.MustAgreeAsync();
-        Assert.True(await cluster.Nodes["m1"].SaysAsync("starting with peer TLS", Patience));
+        Assert.True(await cluster.Nodes["m1"].WaitForOutputAsync("starting with peer TLS", Patience));
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Ours_and_etcds_trust_each_other_whoever_leads(bool areIssued)
+    public async Task KvNode_and_etcd_trust_each_other_under_any_leader(bool areIssued)
     {
         using var files = new PeerFiles();
         await using TestCluster cluster = await TestCluster.StartAsync(TwoOfOurs, settings => areIssued
@@ -59,7 +59,7 @@ public sealed class PeerTlsTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Who_is_not_of_the_cluster_is_shut_out(NodeProgram program)
+    public async Task A_peer_without_a_valid_cluster_certificate_is_rejected(NodeProgram program)
     {
         using var files = new PeerFiles();
         using var folder = new TempDirectory();
@@ -67,8 +67,8 @@ public sealed class PeerTlsTests
             new NodeSettings(folder["data"]), "--peer-cert-allowed-cn", PeerFiles.CommonName);
         await using NodeProcess node = await NodeProcess.StartAsync(program, settings);
         TestAuthority authority = files.Authority;
-        var here = new CertificateWishes { Hosts = ["127.0.0.1"] };
-        var elsewhere = new CertificateWishes { Hosts = ["127.9.9.9"] };
+        var here = new TestCertificateOptions { Hosts = ["127.0.0.1"] };
+        var elsewhere = new TestCertificateOptions { Hosts = ["127.9.9.9"] };
 
         Assert.True(await PeerFiles.IsLetInAsync(node, authority.Issue(PeerFiles.CommonName, here)));
         Assert.True(await PeerFiles.IsLetInAsync(node, authority.Issue(PeerFiles.CommonName)));
@@ -76,13 +76,13 @@ public sealed class PeerTlsTests
         Assert.False(await PeerFiles.IsLetInAsync(node, authority.Issue(PeerFiles.CommonName, elsewhere)));
         Assert.False(await PeerFiles.IsLetInAsync(node, new TestAuthority().Issue(PeerFiles.CommonName, here)));
         Assert.False(await PeerFiles.IsLetInAsync(node, null));
-        Assert.True(await node.SaysAsync("rejected connection on peer endpoint", Patience));
+        Assert.True(await node.WaitForOutputAsync("rejected connection on peer endpoint", Patience));
     }
 
     /// <summary>Rotates the CA: trust both, reissue all certificates, then drop the old CA. Existing streams stay open,
     /// so a member that trusts only the new CA joins to prove that the rotation is complete.</summary>
     [Fact]
-    public async Task Authorities_change_under_load_without_a_start_and_without_a_failed_write()
+    public async Task CAs_rotate_under_load_without_a_restart_or_a_failed_write()
     {
         using var files = new PeerFiles();
         await using TestCluster cluster =

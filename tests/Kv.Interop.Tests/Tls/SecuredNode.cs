@@ -16,13 +16,13 @@ internal sealed class SecuredNode : IAsyncDisposable
     private SecuredNode()
     {
         Settings = new NodeSettings(this["data"]) { ClientScheme = "https" };
-        Server = new CertificateWishes { Hosts = [Settings.ClientAddress.Split(':')[0]] };
+        Server = new TestCertificateOptions { Hosts = [Settings.ClientAddress.Split(':')[0]] };
     }
 
     public TestAuthority Authority { get; } = new();
 
     /// <summary>The required properties of the node's server certificate.</summary>
-    public CertificateWishes Server { get; }
+    public TestCertificateOptions Server { get; }
 
     public NodeSettings Settings { get; private set; }
 

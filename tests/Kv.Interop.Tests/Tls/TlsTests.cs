@@ -27,19 +27,19 @@ public sealed class TlsTests
         await watch.WaitForLinesAsync(6);
         Assert.Equal(["PUT", "a", "1", "PUT", "a", "2"], await watch.EndAsync());
         Assert.Equal("""{"health":"true","reason":""}""", await node.GetAsync("alice", "/health"));
-        Assert.True(await node.Process.SaysAsync("serving client traffic securely", Patience));
+        Assert.True(await node.Process.WaitForOutputAsync("serving client traffic securely", Patience));
     }
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Others_are_not(NodeProgram program)
+    public async Task Clients_without_an_acceptable_certificate_are_rejected(NodeProgram program)
     {
         string[] flags =
         [
             .. SecuredNode.DemandsClients, "--client-crl-file", "revoked.crl",
             "--client-cert-allowed-hostname", "clients.example.com",
         ];
-        var wishes = new CertificateWishes { Hosts = ["clients.example.com"] };
+        var wishes = new TestCertificateOptions { Hosts = ["clients.example.com"] };
         await using SecuredNode node = await SecuredNode.StartAsync(program, flags, self =>
         {
             TestCertificate revoked = self.Authority.Issue("revoked", wishes);
@@ -54,7 +54,7 @@ public sealed class TlsTests
         foreach (string who in new[] { "", "stranger", "late", "server-only", "revoked", "alice" })
             Assert.False((await node.CallAsync(who, "put", "a", "2")).Succeeded, who);
 
-        Assert.True(await node.Process.SaysAsync("rejected connection on client endpoint", Patience));
+        Assert.True(await node.Process.WaitForOutputAsync("rejected connection on client endpoint", Patience));
         await EndsAsync(node.Settings.ClientAddress, "GET /health HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray());
         await EndsAsync(node.Settings.ClientAddress, [22, 3, 1, 0, 5, 1, 2, 3, 4, 5]);
         Assert.Equal("a\n1\n", (await node.CallAsync("good", "get", "a")).MustSucceed().Output);
@@ -99,7 +99,7 @@ public sealed class TlsTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_new_certificate_is_taken_up_and_a_watch_goes_on(NodeProgram program)
+    public async Task A_new_certificate_is_reloaded_without_interrupting_a_watch(NodeProgram program)
     {
         await using SecuredNode node = await SecuredNode.StartAsync(program, []);
         using RunningCommand watch = node.Begin("", "watch", "a", "--rev", "1");
@@ -150,12 +150,12 @@ public sealed class TlsTests
         ProgramRun told = await node.CallAtAsync(secured, "alice", "get", "a", "--insecure-skip-tls-verify");
         Assert.Equal("a\n1\n", told.MustSucceed().Output);
         Assert.False((await node.CallAtAsync(secured, "", "get", "a", "--insecure-skip-tls-verify")).Succeeded);
-        Assert.True(await node.Process.SaysAsync("ignoring client cert auth for this URL", Patience));
+        Assert.True(await node.Process.WaitForOutputAsync("ignoring client cert auth for this URL", Patience));
     }
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task Metrics_are_served_by_TLS_and_in_clear(NodeProgram program)
+    public async Task Metrics_are_served_over_TLS_and_plaintext(NodeProgram program)
     {
         (string secured, string plain) = (Loopback.NextAddress(), Loopback.NextAddress());
         await using SecuredNode node = await SecuredNode.StartAsync(
@@ -171,7 +171,7 @@ public sealed class TlsTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_client_turns_away_from_a_node_that_it_cannot_trust(NodeProgram program)
+    public async Task A_client_rejects_a_node_with_an_untrusted_certificate(NodeProgram program)
     {
         await using SecuredNode node = await SecuredNode.StartAsync(program, []);
         (await node.CallAsync("", "put", "a", "1")).MustSucceed();
@@ -196,7 +196,7 @@ public sealed class TlsTests
     /// <summary>etcd 3.5 logs the same errors, but only after reporting that it is ready, and then keeps running.
     /// </summary>
     [Fact]
-    public async Task A_node_says_what_is_wrong_with_its_files_and_ends()
+    public async Task A_node_reports_invalid_TLS_files_and_exits()
     {
         await EndsWithAsync("private key does not match public key", [], node =>
             node.Authority.Issue("other", node.Server).WriteTo(node["other.crt"], node["server.key"]));
@@ -215,7 +215,7 @@ public sealed class TlsTests
     /// <summary>Rotates the CA: trust both, reissue all certificates, then drop the old CA. No call may fail. etcd
     /// would need a restart for this.</summary>
     [Fact]
-    public async Task Authorities_change_without_a_start_and_without_a_failed_call()
+    public async Task CAs_rotate_without_a_restart_or_a_failed_call()
     {
         await using SecuredNode node = await SecuredNode.StartAsync(NodeProgram.Ours, SecuredNode.DemandsClients);
         var next = new TestAuthority(); // a renewed CA keeps its name

@@ -26,7 +26,7 @@ public sealed class AdvisoryTests
     /// not authorized. GHSA-3p4g-rcw5-8298: any user could list a lease's keys. GHSA-q8m4-xhhv-38mg: some calls needed
     /// no token.</summary>
     [Fact]
-    public async Task Whoever_may_little_gets_no_more_by_another_way()
+    public async Task A_restricted_user_cannot_bypass_permissions_through_other_calls()
     {
         await using AuthCluster node = await AuthCluster.StartAsync([NodeProgram.Ours], method: null);
         string root = await node.LoginAsync("m1", "root");

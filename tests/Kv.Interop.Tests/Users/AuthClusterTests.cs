@@ -25,7 +25,7 @@ public sealed class AuthClusterTests
 
     [Theory]
     [MemberData(nameof(Clusters))]
-    public async Task What_users_may_is_the_same_at_every_member(bool isMixed, string? method)
+    public async Task Permissions_are_the_same_on_every_member(bool isMixed, string? method)
     {
         await using AuthCluster cluster = await AuthCluster.StartAsync(
             [Ours, isMixed ? NodeProgram.Etcd35 : Ours, Ours], method);

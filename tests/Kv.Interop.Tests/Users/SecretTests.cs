@@ -20,7 +20,7 @@ public sealed class SecretTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Secrets_stay_what_they_are(bool isSigned)
+    public async Task Passwords_and_tokens_are_not_leaked(bool isSigned)
     {
         using var folder = new TempDirectory();
         File.WriteAllText(folder["secret"], RootSecret + "-signing");

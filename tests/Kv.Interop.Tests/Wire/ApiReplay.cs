@@ -22,13 +22,13 @@ public sealed class ApiReplay(NodeProgram program, NodeSettings settings, ApiRul
     private readonly ReplayReport _report = new();
     private readonly JsonParser _requests = new(JsonParser.Settings.Default.WithIgnoreUnknownFields(true));
 
-    public async Task<ReplayReport> RunAsync(IReadOnlyList<WireLine> lines)
+    public async Task<ReplayReport> RunAsync(IReadOnlyList<RecordedExchange> lines)
     {
         await ReplayRun.RunAsync(program, settings, lines, _report, TakeAsync, SendAsync);
         return _report;
     }
 
-    private async Task TakeAsync(NodeProcess node, WireLine line)
+    private async Task TakeAsync(NodeProcess node, RecordedExchange line)
     {
         using var grpc = new RawGrpc(node.Url);
         if (rules.Exclusion(line) is { } reason)
@@ -49,7 +49,7 @@ public sealed class ApiReplay(NodeProgram program, NodeSettings settings, ApiRul
         }
     }
 
-    private async Task<string?> CompareAsync(RawGrpc grpc, MethodDescriptor method, WireLine line)
+    private async Task<string?> CompareAsync(RawGrpc grpc, MethodDescriptor method, RecordedExchange line)
     {
         IReadOnlyList<IMessage> requests = Requests(method, line);
         RawAnswer answer = await grpc.CallAsync(
@@ -69,7 +69,7 @@ public sealed class ApiReplay(NodeProgram program, NodeSettings settings, ApiRul
         return CompareMessages(method, line, answer);
     }
 
-    private string? CompareMessages(MethodDescriptor method, WireLine line, RawAnswer answer)
+    private string? CompareMessages(MethodDescriptor method, RecordedExchange line, RawAnswer answer)
     {
         IReadOnlyList<JsonObject> recorded = Answers(line.Response);
         List<IMessage> actual = [.. answer.Messages.Select(bytes => method.OutputType.Parser.ParseFrom(bytes))];
@@ -97,7 +97,7 @@ public sealed class ApiReplay(NodeProgram program, NodeSettings settings, ApiRul
     }
 
     // A body may hold several requests of a stream, one after the other.
-    private IReadOnlyList<IMessage> Requests(MethodDescriptor method, WireLine line)
+    private IReadOnlyList<IMessage> Requests(MethodDescriptor method, RecordedExchange line)
     {
         if (line.Raw is { } raw)
         {
@@ -110,7 +110,7 @@ public sealed class ApiReplay(NodeProgram program, NodeSettings settings, ApiRul
 
     private IMessage Parse(string json, MessageDescriptor type) => _requests.Parse(GatewayJson.Plain(json), type);
 
-    private Dictionary<string, string> Metadata(WireLine line)
+    private Dictionary<string, string> Metadata(RecordedExchange line)
     {
         var metadata = new Dictionary<string, string>();
         if (rules.SendsTokens && line.Token is { } token)
@@ -145,7 +145,7 @@ public sealed class ApiReplay(NodeProgram program, NodeSettings settings, ApiRul
     private static JsonObject Json(IMessage message) =>
         (JsonObject)JsonNode.Parse(JsonFormatter.Default.Format(message))!;
 
-    private async Task SendAsync(NodeProcess node, WireLine line)
+    private async Task SendAsync(NodeProcess node, RecordedExchange line)
     {
         MethodDescriptor method = ApiRoutes.Find(line.Path)!;
         using var grpc = new RawGrpc(node.Url);

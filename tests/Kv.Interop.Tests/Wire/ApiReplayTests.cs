@@ -9,7 +9,7 @@ public sealed class ApiReplayTests
     private const int Minor35 = 5;
 
     [Fact]
-    public async Task Ours_answers_as_3_7_1_did()
+    public async Task KvNode_answers_as_3_7_1_did()
     {
         // kv-node keeps the cluster version at 3.5, which changes the allowed downgrade targets.
         var rules = new ApiRules(authEnforced: true, clusterVersionHeld: true);
@@ -22,7 +22,7 @@ public sealed class ApiReplayTests
 
     /// <summary>Validates the replay against etcd.</summary>
     [Fact]
-    public async Task Etcd_answers_as_itself()
+    public async Task Etcd_matches_its_own_recording()
     {
         var rules = new ApiRules(authEnforced: true, clusterVersionHeld: false);
         await ReplayAsync(NodeProgram.Etcd35, rules, "api-diff-3.5.30.jsonl", """
@@ -35,7 +35,7 @@ public sealed class ApiReplayTests
 
     /// <summary>Validates against etcd the subset that is replayed with authentication off.</summary>
     [Fact]
-    public async Task Etcd_answers_as_itself_while_authentication_stays_off()
+    public async Task Etcd_matches_its_own_recording_with_authentication_off()
     {
         var rules = new ApiRules(authEnforced: false, clusterVersionHeld: false);
         await ReplayAsync(NodeProgram.Etcd35, rules, "api-diff-3.5.30.jsonl", """
@@ -57,7 +57,7 @@ public sealed class ApiReplayTests
             Extra = ["--bcrypt-cost", "4"],
         };
         var replay = new ApiReplay(program, settings, rules, new Placeholders(Minor35));
-        ReplayReport report = await replay.RunAsync(WireLine.ReadAll(overlay));
+        ReplayReport report = await replay.RunAsync(RecordedExchange.ReadAll(overlay));
         report.MustBeClean(program.Name, compared);
     }
 }

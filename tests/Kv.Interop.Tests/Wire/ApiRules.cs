@@ -36,7 +36,7 @@ public sealed class ApiRules(bool authEnforced, bool clusterVersionHeld)
 
     /// <summary>Why the request is excluded, or null. Call it for every request in order, because it tracks whether
     /// authentication was enabled.</summary>
-    public string? Exclusion(WireLine line)
+    public string? Exclusion(RecordedExchange line)
     {
         bool recordedOn = _authRecordedOn;
         _authRecordedOn = AuthAfter(line);
@@ -44,7 +44,7 @@ public sealed class ApiRules(bool authEnforced, bool clusterVersionHeld)
         return NotForGrpc(line) ?? NotHere(line, recordedOn || _authRecordedOn);
     }
 
-    private static string? NotForGrpc(WireLine line)
+    private static string? NotForGrpc(RecordedExchange line)
     {
         bool called = line.Method == "POST" && ApiRoutes.Find(line.Path) is not null;
         if (line.Path.StartsWith("/v3", StringComparison.Ordinal) && !called)
@@ -52,7 +52,7 @@ public sealed class ApiRules(bool authEnforced, bool clusterVersionHeld)
         return line.Error is { } error && IsJsonText(error.Message) ? GatewayBody : null;
     }
 
-    private string? NotHere(WireLine line, bool recordedWithAuth)
+    private string? NotHere(RecordedExchange line, bool recordedWithAuth)
     {
         if (authEnforced)
             return null;
@@ -67,7 +67,7 @@ public sealed class ApiRules(bool authEnforced, bool clusterVersionHeld)
         return refused || AuthPaths.Contains(line.Path) ? Auth : null;
     }
 
-    private bool AuthAfter(WireLine line) => line switch
+    private bool AuthAfter(RecordedExchange line) => line switch
     {
         { Path: "/v3/auth/enable", Status: 200 } => true,
         { Path: "/v3/auth/disable", Status: 200 } => false,

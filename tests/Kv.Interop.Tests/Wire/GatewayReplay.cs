@@ -23,7 +23,7 @@ public sealed class GatewayReplay(
     private readonly ReplayReport _report = new();
     private readonly HttpClient _client = new() { Timeout = AnswerMax };
 
-    public async Task<ReplayReport> RunAsync(IReadOnlyList<WireLine> lines)
+    public async Task<ReplayReport> RunAsync(IReadOnlyList<RecordedExchange> lines)
     {
         await ReplayRun.RunAsync(program, settings, lines, _report, TakeAsync, SendAsync);
         return _report;
@@ -31,7 +31,7 @@ public sealed class GatewayReplay(
 
     public void Dispose() => _client.Dispose();
 
-    private async Task TakeAsync(NodeProcess node, WireLine line)
+    private async Task TakeAsync(NodeProcess node, RecordedExchange line)
     {
         bool isOfGateway = line.Path.StartsWith("/v3", StringComparison.Ordinal);
         string? difference = isOfGateway
@@ -46,7 +46,7 @@ public sealed class GatewayReplay(
         }
     }
 
-    private async Task<string?> CompareAsync(NodeProcess node, WireLine line)
+    private async Task<string?> CompareAsync(NodeProcess node, RecordedExchange line)
     {
         using HttpRequestMessage request = Request(node, line);
         using HttpResponseMessage response =
@@ -67,7 +67,7 @@ public sealed class GatewayReplay(
         return CompareJson(line, Values(body));
     }
 
-    private string? CompareJson(WireLine line, List<JsonNode?> found)
+    private string? CompareJson(RecordedExchange line, List<JsonNode?> found)
     {
         List<JsonNode?> recorded = line.Response is JsonArray list ? [.. list] : [line.Response];
         if (recorded.Count != found.Count)
@@ -91,7 +91,7 @@ public sealed class GatewayReplay(
     private static string? CompareSnapshot(string body) => SnapshotAnswer.Check([.. Values(body)
         .Select(value => JsonParser.Default.Parse<SnapshotResponse>(value!["result"]!.ToJsonString()))]);
 
-    private HttpRequestMessage Request(NodeProcess node, WireLine line)
+    private HttpRequestMessage Request(NodeProcess node, RecordedExchange line)
     {
         var request = new HttpRequestMessage(new HttpMethod(line.Method), new Uri(node.Url, line.Path));
         if (line.Method == "POST")
@@ -138,7 +138,7 @@ public sealed class GatewayReplay(
         return values;
     }
 
-    private async Task SendAsync(NodeProcess node, WireLine line)
+    private async Task SendAsync(NodeProcess node, RecordedExchange line)
     {
         using HttpRequestMessage request = Request(node, line);
         using HttpResponseMessage response = await _client.SendAsync(request);

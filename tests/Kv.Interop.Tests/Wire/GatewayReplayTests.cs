@@ -14,7 +14,7 @@ public sealed class GatewayReplayTests
 
     /// <summary>Validates the replay against etcd.</summary>
     [Fact]
-    public Task The_gateway_of_etcd_answers_as_itself() =>
+    public Task The_etcd_gateway_matches_its_own_recording() =>
         ReplayAsync(NodeProgram.Etcd35, new GatewayRules(isOurs: false), "api-diff-3.5.30.jsonl", """
             1148 compared, 1 left out
             1: the server that was recorded died of it, and is started again
@@ -31,7 +31,7 @@ public sealed class GatewayReplayTests
             Extra = ["--bcrypt-cost", "4"],
         };
         using var replay = new GatewayReplay(program, settings, rules, new Placeholders(Minor35));
-        ReplayReport report = await replay.RunAsync(WireLine.ReadAll(overlay));
+        ReplayReport report = await replay.RunAsync(RecordedExchange.ReadAll(overlay));
         report.MustBeClean(program.Name, compared);
     }
 }

@@ -12,7 +12,7 @@ public sealed class GatewayRules(bool isOurs)
     public bool IsVersionHeld => isOurs;
 
     /// <summary>Converts the recorded response to the expected one.</summary>
-    public JsonNode? Expected(WireLine line, JsonNode? recorded)
+    public JsonNode? Expected(RecordedExchange line, JsonNode? recorded)
     {
         JsonNode? expected = WithoutWords(line, recorded?.DeepClone());
         if (!isOurs || expected is not JsonObject fields || line.Status != 200)
@@ -25,7 +25,7 @@ public sealed class GatewayRules(bool isOurs)
     }
 
     /// <summary>Strips the parts of the actual response that are not compared.</summary>
-    public JsonNode? Found(WireLine line, JsonNode? found)
+    public JsonNode? Found(RecordedExchange line, JsonNode? found)
     {
         JsonNode? answer = WithoutWords(line, found?.DeepClone());
 
@@ -36,7 +36,7 @@ public sealed class GatewayRules(bool isOurs)
     }
 
     // Positions in parse errors depend on the body's formatting, which the recording does not always preserve.
-    private JsonNode? WithoutWords(WireLine line, JsonNode? answer)
+    private JsonNode? WithoutWords(RecordedExchange line, JsonNode? answer)
     {
         if (answer is not JsonObject fields || (string?)(fields["message"] as JsonValue) is not { } message)
             return answer;

@@ -11,7 +11,7 @@ public static class HttpReplay
 
     /// <param name="isHeld">Whether the cluster version stays at 3.5, as in kv-node, to allow a rollback to etcd 3.5.
     /// </param>
-    public static async Task<string?> CompareAsync(Uri node, WireLine line, bool isHeld)
+    public static async Task<string?> CompareAsync(Uri node, RecordedExchange line, bool isHeld)
     {
         using var request = new HttpRequestMessage(new HttpMethod(line.Method), new Uri(node, line.Path));
         using HttpResponseMessage response = await Client.SendAsync(request);

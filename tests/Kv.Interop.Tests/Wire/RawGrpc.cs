@@ -45,7 +45,7 @@ public sealed class RawGrpc(Uri node) : IDisposable
     /// <summary>Opens a bidirectional stream without waiting for the server's response.</summary>
     public RawStream Open(string method, IReadOnlyDictionary<string, string>? metadata = null)
     {
-        var body = new OpenContent();
+        var body = new OpenRequestBody();
         HttpRequestMessage request = Request(method, body, metadata);
         return new RawStream(_client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead), body);
     }

@@ -9,12 +9,12 @@ public sealed class RawStream : IAsyncDisposable
     private const int MessagesMax = 10_000;
 
     private readonly Task<HttpResponseMessage> _response;
-    private readonly OpenContent _body;
+    private readonly OpenRequestBody _body;
     private readonly CancellationTokenSource _ending = new();
     private readonly Channel<byte[]> _messages = Channel.CreateBounded<byte[]>(MessagesMax);
     private readonly Task<RawAnswer> _reading;
 
-    public RawStream(Task<HttpResponseMessage> response, OpenContent body)
+    public RawStream(Task<HttpResponseMessage> response, OpenRequestBody body)
     {
         _response = response;
         _body = body;

@@ -12,16 +12,16 @@ public static class ReplayRun
     public static async Task RunAsync(
         NodeProgram program,
         NodeSettings settings,
-        IReadOnlyList<WireLine> lines,
+        IReadOnlyList<RecordedExchange> lines,
         ReplayReport report,
-        Func<NodeProcess, WireLine, Task> take,
-        Func<NodeProcess, WireLine, Task> send)
+        Func<NodeProcess, RecordedExchange, Task> take,
+        Func<NodeProcess, RecordedExchange, Task> send)
     {
         NodeProcess node = await NodeProcess.StartAsync(program, settings);
         try
         {
             await ClusterVersion.WaitForAsync(node.Url);
-            foreach (WireLine line in lines)
+            foreach (RecordedExchange line in lines)
             {
                 if (!line.ServerDied)
                 {

@@ -10,7 +10,7 @@ public sealed class WatchReplayTests
     private const int OverreachScenario = 42;
 
     [Fact]
-    public Task Ours_watches_as_3_7_1_did() =>
+    public Task KvNode_watches_as_3_7_1_did() =>
         ReplayAsync(NodeProgram.Ours, flagPrefix: "--", "204 compared, 0 left out");
 
     /// <summary>Validates the replay: etcd 3.5.30 behaves like the 3.7.1 recording.</summary>

@@ -35,7 +35,7 @@ public sealed record WatchScenario(int Number, string Name, string Server, JsonO
 
     public static IReadOnlyList<WatchScenario> ReadAll() =>
     [
-        .. WireLine.Read("watch-3.7.1.jsonl").Select(line => new WatchScenario(
+        .. RecordedExchange.Read("watch-3.7.1.jsonl").Select(line => new WatchScenario(
             line.Number,
             (string)line.Fields["name"]!,
             (string)line.Fields["server"]!,

@@ -7,9 +7,9 @@ namespace Kv.Node.Tests.Apply;
 /// <summary>Tests which committed requests are rejected because of the cluster's state, such as an alarm.</summary>
 public sealed class ApplyCheckTests : IDisposable
 {
-    private const ulong Member = AppliedWorld.MemberId;
+    private const ulong Member = ApplyHarness.MemberId;
 
-    private readonly AppliedWorld _world = new();
+    private readonly ApplyHarness _world = new();
 
     public static TheoryData<string, InternalRaftRequest, bool, bool> Requests => new()
     {
@@ -40,12 +40,12 @@ public sealed class ApplyCheckTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Requests))]
-    public void A_cluster_without_space_takes_nothing_that_needs_some(
+    public void A_NOSPACE_alarm_rejects_requests_that_need_space(
         string what, InternalRaftRequest request, bool _, bool isRefused) =>
         Check(what, request, AlarmType.Nospace, isRefused ? KvError.NoSpace : KvError.None);
 
     [Fact]
-    public void That_it_is_corrupt_is_said_before_that_it_has_no_space()
+    public void The_CORRUPT_error_takes_precedence_over_NOSPACE()
     {
         Raise(AlarmType.Nospace);
         Raise(AlarmType.Corrupt);
@@ -61,7 +61,7 @@ public sealed class ApplyCheckTests : IDisposable
     }
 
     [Fact]
-    public void Alarms_are_raised_told_and_ended()
+    public void Alarms_are_activated_listed_and_deactivated()
     {
         Raise(AlarmType.Nospace);
         Assert.Equal((Member, AlarmType.Nospace), Told().Single());

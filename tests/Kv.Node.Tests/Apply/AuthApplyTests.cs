@@ -9,7 +9,7 @@ public sealed class AuthApplyTests : IDisposable
 {
     private const int LongestName = 32768;
 
-    private readonly AppliedWorld _world = new();
+    private readonly ApplyHarness _world = new();
 
     public void Dispose() => _world.Dispose();
 
@@ -32,10 +32,10 @@ public sealed class AuthApplyTests : IDisposable
     }
 
     [Fact]
-    public void A_password_that_an_old_member_logged_is_hashed_alike_by_all()
+    public void A_plaintext_password_in_an_old_entry_gets_the_same_hash_on_all_members()
     {
-        using var other = new AppliedWorld();
-        foreach (AppliedWorld world in (AppliedWorld[])[_world, other])
+        using var other = new ApplyHarness();
+        foreach (ApplyHarness world in (ApplyHarness[])[_world, other])
         {
             foreach (string name in (string[])["a", "b"])
             {
@@ -62,7 +62,7 @@ public sealed class AuthApplyTests : IDisposable
     /// <summary>A client can send anything as the hash. If that crashed the apply lane, it would crash every member.
     /// </summary>
     [Fact]
-    public void A_hash_that_is_none_is_refused_and_ends_nothing()
+    public void An_invalid_password_hash_is_rejected_without_a_crash()
     {
         const string NoBase64 = "!";
         Assert.Equal(KvError.PasswordGivenForNoPasswordUser, Add("a", NoBase64));
@@ -78,7 +78,7 @@ public sealed class AuthApplyTests : IDisposable
 
     /// <summary>A name that is too long for the page file would crash the commit lane on every member.</summary>
     [Fact]
-    public void Names_are_as_long_as_a_key_of_the_page_file_may_be()
+    public void Names_are_limited_to_the_maximum_backend_key_length()
     {
         string longest = new('a', LongestName);
         Assert.Equal(KvError.None, Add(longest, hashed: ""));

@@ -35,7 +35,7 @@ public sealed class ForwardedEntryTests
 
     [Theory]
     [MemberData(nameof(Entries))]
-    public void Only_what_can_be_applied_is_let_in(string what, byte[] entry, bool isLetIn) =>
+    public void Only_valid_forwarded_requests_are_accepted(string what, byte[] entry, bool isLetIn) =>
         Assert.True(ForwardedEntries.HoldsRequest(entry) == isLetIn, what);
 
     [Theory]
@@ -43,7 +43,7 @@ public sealed class ForwardedEntryTests
     [InlineData(MemberChange.AddVoter, "", false)]
     [InlineData(MemberChange.AddVoter, "{\"id\":\"x\"}", false)]
     [InlineData(MemberChange.Remove, "", true)]
-    public void So_are_changes_of_the_membership(MemberChange change, string context, bool isLetIn) =>
+    public void Only_valid_membership_changes_are_accepted(MemberChange change, string context, bool isLetIn) =>
         Assert.Equal(isLetIn, ForwardedEntries.HoldsMember(change, Encoding.UTF8.GetBytes(context)));
 
     private static byte[] Logged(int field, IMessage body) => Logged(field, body.ToByteArray());

@@ -8,7 +8,7 @@ namespace Kv.Node.Tests.Apply;
 /// <summary>Tests applying lease requests.</summary>
 public sealed class LeaseApplyTests : IDisposable
 {
-    private readonly AppliedWorld _world = new();
+    private readonly ApplyHarness _world = new();
 
     public void Dispose() => _world.Dispose();
 
@@ -32,7 +32,7 @@ public sealed class LeaseApplyTests : IDisposable
     }
 
     [Fact]
-    public void What_is_granted_is_told()
+    public void A_grant_returns_the_granted_TTL_or_an_error()
     {
         Grant(3, ttl: 1); // raised to the minimum TTL
         LeaseGrantResponse answer = Assert.IsType<LeaseGrantResponse>(_world.Answer);
@@ -41,13 +41,13 @@ public sealed class LeaseApplyTests : IDisposable
         Assert.Equal(KvError.LeaseNotFound, _world.Apply(new() { LeaseGrant = new() { ID = 0, TTL = 10 } }));
         Assert.Equal(
             KvError.LeaseTtlTooLarge,
-            _world.Apply(new() { LeaseGrant = new() { ID = 4, TTL = LeaseBook.TtlMax + 1 } }));
-        Grant(4, LeaseBook.TtlMax);
+            _world.Apply(new() { LeaseGrant = new() { ID = 4, TTL = LeaseStore.TtlMax + 1 } }));
+        Grant(4, LeaseStore.TtlMax);
     }
 
     /// <summary>This must work at any cluster version, because kv-node clusters stay at 3.5.</summary>
     [Fact]
-    public void What_remained_of_a_lease_is_there_again_after_a_restart()
+    public void A_checkpointed_remaining_TTL_survives_a_restart()
     {
         Grant(1, ttl: 100);
         _world.Apply(new() { ClusterVersionSet = new() { Ver = "3.5.0" } });

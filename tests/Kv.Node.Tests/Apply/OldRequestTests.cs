@@ -13,7 +13,7 @@ public sealed class OldRequestTests : IDisposable
     private const string Path = "/0/members/7b20ddaaa6ec27f7/attributes";
     private const string Attributes = """{"name":"m1","clientURLs":["http://a:1","http://b:1"]}""";
 
-    private readonly AppliedWorld _world = new();
+    private readonly ApplyHarness _world = new();
 
     public OldRequestTests() => Assert.Equal(
         KvError.None,
@@ -25,7 +25,7 @@ public sealed class OldRequestTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Forms))]
-    public void What_a_member_says_of_itself_is_stored(bool isFramed)
+    public void Member_attributes_are_stored(bool isFramed)
     {
         Assert.Equal(KvError.None, Apply("PUT", Path, Attributes, isFramed));
         Check();
@@ -64,7 +64,7 @@ public sealed class OldRequestTests : IDisposable
     [InlineData("PUT", "/0/members/7b20ddaaa6ec27f7/raftAttributes", Attributes)]
     [InlineData("PUT", "/0/members/7b20ddaaa6ec27f7/attributes/name", Attributes)]
     [InlineData("DELETE", Path, "")]
-    public void All_others_change_nothing(string method, string path, string value)
+    public void Other_v2_requests_change_nothing(string method, string path, string value)
     {
         string before = Picture();
         foreach (bool isFramed in (bool[])[false, true])
@@ -77,7 +77,7 @@ public sealed class OldRequestTests : IDisposable
     [InlineData("/0/version", "")]
     [InlineData(Path, "no JSON")]
     [InlineData(Path, """{"name":1}""")]
-    public void One_that_no_etcd_logs_is_told_by_its_entry(string path, string value)
+    public void An_invalid_v2_request_is_reported_with_its_entry_index(string path, string value)
     {
         foreach (bool isFramed in (bool[])[false, true])
         {
@@ -94,7 +94,7 @@ public sealed class OldRequestTests : IDisposable
     [InlineData("0a05")]
     [InlineData("220aff")]
     [InlineData("42022aff")]
-    public void Bytes_that_are_no_request_are_told_by_their_entry(string entry)
+    public void An_unparsable_entry_is_reported_with_its_index(string entry)
     {
         CorruptDataException damage =
             Assert.Throws<CorruptDataException>(() => _world.ApplyEntry(Convert.FromHexString(entry)));
@@ -106,7 +106,7 @@ public sealed class OldRequestTests : IDisposable
     [InlineData("")]
     [InlineData("3.5")]
     [InlineData("new")]
-    public void A_version_that_is_none_is_told_by_its_entry(string version)
+    public void An_invalid_version_is_reported_with_its_entry_index(string version)
     {
         var set = new InternalRaftRequest { ClusterVersionSet = new() { Ver = version } };
         var downgrade = new InternalRaftRequest { DowngradeInfoSet = new() { Enabled = true, Ver = version } };

@@ -13,7 +13,7 @@ public sealed class PermissionTests : IDisposable
     private const long OwnLease = 11;
     private const long ForeignLease = 12;
 
-    private readonly AppliedWorld _world = new();
+    private readonly ApplyHarness _world = new();
 
     public PermissionTests()
     {
@@ -78,7 +78,7 @@ public sealed class PermissionTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Requests))]
-    public void Root_may_do_all(string what, InternalRaftRequest request, bool _)
+    public void Root_has_every_permission(string what, InternalRaftRequest request, bool _)
     {
         KvError error = _world.Apply(request.Clone(), "root");
         Assert.True(error == KvError.None, $"{what}: {error}");
@@ -88,7 +88,7 @@ public sealed class PermissionTests : IDisposable
     /// compactions are checked by the gRPC handler instead.</summary>
     [Theory]
     [MemberData(nameof(Requests))]
-    public void Without_a_name_no_keys_and_no_users_are_changed(string what, InternalRaftRequest request, bool _)
+    public void Anonymous_requests_cannot_change_keys_or_users(string what, InternalRaftRequest request, bool _)
     {
         KvError error = _world.Apply(request.Clone());
         bool isPassed = request.LeaseGrant is not null || request.Compaction is not null;
@@ -96,7 +96,7 @@ public sealed class PermissionTests : IDisposable
     }
 
     [Fact]
-    public void Members_raise_alarms_and_say_who_they_are()
+    public void Internal_member_requests_need_no_user()
     {
         Must(new() { Alarm = new() { Action = AlarmRequest.Types.AlarmAction.Get } });
         Must(new() { ClusterVersionSet = new() { Ver = "3.6.0" } });
@@ -106,7 +106,7 @@ public sealed class PermissionTests : IDisposable
     }
 
     [Fact]
-    public void A_user_without_roles_may_nothing()
+    public void A_user_without_roles_is_denied()
     {
         Assert.Equal(KvError.PermissionDenied, _world.Put("w", userName: "nobody"));
         Assert.Equal(KvError.PermissionDenied, _world.Put("w", userName: "gone"));
@@ -129,7 +129,7 @@ public sealed class PermissionTests : IDisposable
     /// <summary>As in etcd 3.5 and 3.7, a stale auth revision does not prevent root's user changes, lease grants or
     /// root's lease revocations. Members that disagreed on this would diverge.</summary>
     [Fact]
-    public void What_is_no_key_of_a_user_is_applied_even_if_auth_has_changed()
+    public void Admin_and_lease_requests_by_root_ignore_a_stale_auth_revision()
     {
         ulong before = _world.Store.Auth.Revision;
         Must(new() { AuthRoleAdd = new() { Name = "another" } }, "root");
@@ -149,14 +149,14 @@ public sealed class PermissionTests : IDisposable
     /// <summary>The random prefix is what makes a token secret. A member that uses JWT proposes an empty prefix, which
     /// must not become a token.</summary>
     [Fact]
-    public void A_token_without_letters_is_none()
+    public void An_empty_simple_token_is_not_registered()
     {
         Must(new() { Authenticate = new() { Name = "u" } });
         Assert.Empty(_world.Tokens.UserOf);
     }
 
     [Fact]
-    public void Whoever_shows_the_password_gets_a_token_that_names_the_entry_before()
+    public void Authenticate_issues_a_token_with_the_index_of_the_previous_entry()
     {
         var request = new InternalRaftRequest { Authenticate = new() { Name = "u", SimpleToken = "prefix" } };
         Must(request);
@@ -168,7 +168,7 @@ public sealed class PermissionTests : IDisposable
     }
 
     [Fact]
-    public void Tokens_end_with_the_password_the_user_and_auth()
+    public void Tokens_are_revoked_by_a_password_change_user_deletion_or_auth_disable()
     {
         foreach (string name in (string[])["root", "u", "nobody"])
             Must(new() { Authenticate = new() { Name = name, SimpleToken = name } });

@@ -15,7 +15,7 @@ public sealed class BrokenWatchTests
     /// <summary>Repeated many times, because the race between the reader and the writer lasts only microseconds.
     /// </summary>
     [Fact]
-    public async Task A_quiet_stream_ends_at_once()
+    public async Task A_broken_idle_watch_stream_ends_at_once()
     {
         const int Rounds = 200;
         const int Streams = 25;

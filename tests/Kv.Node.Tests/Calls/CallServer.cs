@@ -14,7 +14,7 @@ using Kv.Server.Membership;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
 using Kv.Server.Tokens;
-using Kv.Server.Upkeep;
+using Kv.Server.Housekeeping;
 using Kv.Store;
 using Kv.Store.Leases;
 using Kv.Testing;
@@ -39,7 +39,7 @@ internal sealed class CallServer : IAsyncDisposable
     private readonly LearnerRule _learner;
     private readonly GrpcServer _server;
     private readonly PasswordLane _passwords = new(cost: 4);
-    private readonly QuotaWatch _quota;
+    private readonly QuotaMonitor _quota;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _watching;
     private GrpcChannel _channel = null!;
@@ -49,19 +49,19 @@ internal sealed class CallServer : IAsyncDisposable
     {
         StoreParts store = World.Store;
         ReplicaView view = Leading();
-        var observation = new Observation(_metrics, new HeardLog());
-        var ids = new RequestIds(AppliedWorld.MemberId, Time.GetUtcNow());
+        var observation = new NodeDiagnostics(_metrics, new RecordingLogger());
+        var ids = new RequestIds(ApplyHarness.MemberId, Time.GetUtcNow());
         var proposer = new Proposer(_inbox, ids, view, requestBytesMax: 1 << 20);
         var proposals = new ProposalObserver(_metrics.Server.Proposals, _metrics.Requests);
-        var log = new LoggedRequests(proposer, proposals);
-        var quota = new Quota(store.Backend, store.Alarms, log, AppliedWorld.MemberId, quotaBytes);
-        var headers = new ResponseHeaders(AppliedWorld.ClusterId, AppliedWorld.MemberId, view, store.Kv);
+        var log = new RequestProposer(proposer, proposals);
+        var quota = new Quota(store.Backend, store.Alarms, log, ApplyHarness.MemberId, quotaBytes);
+        var headers = new ResponseHeaders(ApplyHarness.ClusterId, ApplyHarness.MemberId, view, store.Kv);
         _tokens = new SimpleTokens(Time, TimeSpan.FromMinutes(5));
-        _learner = new LearnerRule(AppliedWorld.MemberId, store.Members);
+        _learner = new LearnerRule(ApplyHarness.MemberId, store.Members);
         Reads = new LinearizableReads(_inbox, view, Eventually.Deadline, observation);
 
-        var gate = new Gate(store.Auth, store, _tokens, takesCertificates: false);
-        var reads = new KvReads(
+        var gate = new Authorizer(store.Auth, store, _tokens, takesCertificates: false);
+        var reads = new KvReadHandler(
             store.Kv,
             Reads,
             gate,
@@ -70,29 +70,29 @@ internal sealed class CallServer : IAsyncDisposable
             _learner,
             new ReadObserver(_metrics, Eventually.Deadline, observation.Log),
             messageBytes: 1 << 20);
-        var writes = new KvWrites(proposer, gate, quota, reads, txnOpsMax: 128, proposals);
-        Clock = new LeaseClock(store.Leases, Time, new LeaseClockOptions());
-        var leader = new LeaderCalls(view, store.Members, peers: null!, Time, Eventually.Deadline); // unused
+        var writes = new KvWriteHandler(proposer, gate, quota, reads, txnOpsMax: 128, proposals);
+        Clock = new LeaseExpiryTracker(store.Leases, Time, new LeaseExpiryOptions());
+        var leader = new LeaderForwarder(view, store.Members, peers: null!, Time, Eventually.Deadline); // unused
         var proof = new LeadershipProof(view, Time, ElectionTimeout);
-        var desk = new LeaseDesk(store.Leases, Clock, log, new ProvenLeadership(_inbox, proof), Reads, leader);
+        var desk = new LeaseTtlHandler(store.Leases, Clock, log, new LeadershipVerifier(_inbox, proof), Reads, leader);
 
         _server = new GrpcServer(new GrpcServerOptions
         {
             Admission = _learner.Admit,
-            AnswerPatience = answerPatience,
-            Faulted = new CallFaults(observation.Log, (_, damage) => _damage.TrySetResult(damage)).OnFaulted,
+            ResponseStallTimeout = answerPatience,
+            Faulted = new CallFaultHandler(observation.Log, (_, damage) => _damage.TrySetResult(damage)).OnFaulted,
         });
         _server.AddUnary("/etcdserverpb.KV/Range", reads.RangeAsync);
         _server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         _server.AddUnary("/etcdserverpb.KV/Txn", writes.TxnAsync);
         _server.Add(reads.BindRangeStream());
-        var upkeep = new StoreUpkeep(store, new InlineLane(), Time, observation);
-        _server.Add(new KvCompactions(log, upkeep, gate, headers).Bind());
-        var leases = new LeaseCalls(store.Leases, Clock, desk, log, quota, Reads, gate, headers);
+        var upkeep = new StoreMaintenance(store, new InlineLane(), Time, observation);
+        _server.Add(new KvCompactHandler(log, upkeep, gate, headers).Bind());
+        var leases = new LeaseGrpcService(store.Leases, Clock, desk, log, quota, Reads, gate, headers);
         _server.Add(LeaseService.BindService(leases));
-        _server.Add(Auth.BindService(new AuthCalls(
+        _server.Add(Auth.BindService(new AuthGrpcService(
             log, Reads, store.Auth, gate, headers, new UserLogins(_tokens, _passwords))));
-        _quota = new QuotaWatch(
+        _quota = new QuotaMonitor(
             store, quotaBytes, new ApplyObserver(_metrics, store, Eventually.Deadline, observation.Log));
         _watching = _quota.RunAsync(quota, _stop.Token);
     }
@@ -103,12 +103,12 @@ internal sealed class CallServer : IAsyncDisposable
 
     /// <summary>The store. The test applies entries to it in place of the apply lane, concurrently with reads.
     /// </summary>
-    public AppliedWorld World { get; } = new();
+    public ApplyHarness World { get; } = new();
 
     public LinearizableReads Reads { get; }
 
     /// <summary>The lease clock, already promoted to leader.</summary>
-    public LeaseClock Clock { get; }
+    public LeaseExpiryTracker Clock { get; }
 
     public KV.KVClient KeyValues => new(_channel);
 
@@ -186,8 +186,8 @@ internal sealed class CallServer : IAsyncDisposable
 
     public void BecomeLearner()
     {
-        byte[] self = MemberJson.Encode(MemberSetup.Member(AppliedWorld.MemberId));
-        Assert.Equal(KvError.None, World.Store.Members.Apply(MemberChange.AddLearner, AppliedWorld.MemberId, self));
+        byte[] self = MemberJson.Encode(MemberSetup.Member(ApplyHarness.MemberId));
+        Assert.Equal(KvError.None, World.Store.Members.Apply(MemberChange.AddLearner, ApplyHarness.MemberId, self));
         _learner.Update();
     }
 
@@ -210,11 +210,11 @@ internal sealed class CallServer : IAsyncDisposable
     // The cluster has two voters, so the leader cannot confirm reads by itself.
     private static ReplicaView Leading()
     {
-        var self = new NodeId(AppliedWorld.MemberId);
+        var self = new NodeId(ApplyHarness.MemberId);
         var raft = new RaftNode(new RaftOptions { Id = self, Random = new Random(1) }, new RestoredState
         {
             HardState = new HardState(Term, self, Commit: 0),
-            Conf = ConfState.OfVoters(self, new NodeId(AppliedWorld.MemberId + 1)),
+            Conf = ConfState.OfVoters(self, new NodeId(ApplyHarness.MemberId + 1)),
         });
         var view = new ReplicaView();
         view.OnSoftState(new SoftState(self, RaftRole.Leader), Term, leaderChanged: true);

@@ -16,7 +16,7 @@ public sealed class CompactionCallTests
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
 
     [Fact]
-    public async Task Who_asks_for_it_is_answered_when_what_was_given_up_is_gone()
+    public async Task A_physical_compaction_returns_after_old_revisions_are_deleted()
     {
         await using CallServer server = await WrittenAsync();
         Task<CompactionResponse> asked = server.KeyValues.CompactAsync(Physical).ResponseAsync;
@@ -29,7 +29,7 @@ public sealed class CompactionCallTests
 
     /// <summary>Otherwise a caller that defragments next would find little space to free.</summary>
     [Fact]
-    public async Task Who_comes_second_is_refused_when_it_is_gone_and_not_before()
+    public async Task A_duplicate_physical_compaction_fails_only_after_the_first_finishes()
     {
         await using CallServer server = await WrittenAsync();
         Task<CompactionResponse> first =
@@ -43,11 +43,11 @@ public sealed class CompactionCallTests
 
         RpcException refused =
             await Assert.ThrowsAsync<RpcException>(() => second.WaitAsync(Eventually.Deadline));
-        Assert.Equal(Refusal.ToStatus(KvError.Compacted), refused.Status);
+        Assert.Equal(GrpcErrors.ToStatus(KvError.Compacted), refused.Status);
     }
 
     [Fact]
-    public async Task Who_does_not_ask_for_it_waits_for_nothing()
+    public async Task A_non_physical_compaction_does_not_wait_for_deletion()
     {
         await using CallServer server = await WrittenAsync();
         var request = new CompactionRequest { Revision = 3 };

@@ -11,7 +11,7 @@ public sealed class KeepAliveTests
 
     /// <summary>A new leader may already have expired the lease and given its lock to another client.</summary>
     [Fact]
-    public async Task A_lease_is_kept_alive_once_the_cluster_says_that_this_member_leads()
+    public async Task A_lease_is_renewed_after_leadership_is_confirmed()
     {
         await using CallServer server = await CallServer.StartAsync();
         server.Must(new() { LeaseGrant = new() { ID = LeaseId, TTL = 60 } });
@@ -35,7 +35,7 @@ public sealed class KeepAliveTests
 
     /// <summary>Another member may have applied and acknowledged the grant before this one.</summary>
     [Fact]
-    public async Task A_lease_is_not_said_to_be_gone_before_all_is_applied_that_was_committed()
+    public async Task A_lease_is_not_reported_missing_until_committed_entries_are_applied()
     {
         await using CallServer server = await CallServer.StartAsync();
         using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =

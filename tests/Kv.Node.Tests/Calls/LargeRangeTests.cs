@@ -23,7 +23,7 @@ public sealed class LargeRangeTests
     [Theory]
     [InlineData("Range")]
     [InlineData("RangeStream")]
-    public async Task A_client_that_takes_nothing_keeps_no_pages(string method)
+    public async Task A_stalled_client_does_not_pin_a_read_transaction(string method)
     {
         await using CallServer server = await CallServer.StartAsync(answerPatience: TimeSpan.FromMilliseconds(200));
         Fill(server);
@@ -41,7 +41,7 @@ public sealed class LargeRangeTests
     }
 
     [Fact]
-    public async Task A_client_that_takes_its_time_gets_all_of_it()
+    public async Task A_reading_client_receives_the_whole_range()
     {
         await using CallServer server = await CallServer.StartAsync();
         Fill(server);
@@ -50,7 +50,7 @@ public sealed class LargeRangeTests
     }
 
     [Fact]
-    public async Task Damage_that_a_call_finds_is_not_its_client_s_alone()
+    public async Task Corruption_found_by_a_call_is_also_reported_to_the_node()
     {
         await using CallServer server = await CallServer.StartAsync();
         Fill(server);

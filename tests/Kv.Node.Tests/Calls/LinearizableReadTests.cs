@@ -55,7 +55,7 @@ public sealed class LinearizableReadTests
     }
 
     [Fact]
-    public async Task A_serializable_read_asks_nobody()
+    public async Task A_serializable_read_needs_no_ReadIndex()
     {
         await using CallServer server = await CallServer.StartAsync();
         Assert.Equal(KvError.None, server.World.Put("a"));
@@ -87,7 +87,7 @@ public sealed class LinearizableReadTests
 
     /// <summary>If no leader responds, a round can time out while it is still waiting for the previous one.</summary>
     [Fact]
-    public async Task A_round_that_was_given_up_before_it_began_is_shared_by_nobody_who_comes_later()
+    public async Task Later_reads_do_not_join_a_round_that_was_abandoned_before_it_began()
     {
         await using CallServer server = await CallServer.StartAsync();
         Task first = server.Reads.ConfirmAsync().AsTask();

@@ -9,7 +9,7 @@ namespace Kv.Node.Tests.Calls;
 public sealed class LinearizableReadsTests
 {
     [Fact]
-    public async Task Who_comes_during_a_round_shares_the_next_which_is_asked_for_when_it_has_ended()
+    public async Task Reads_arriving_during_a_round_share_the_next_which_starts_afterwards()
     {
         await using CallServer server = await CallServer.StartAsync();
         ReadRound first = server.Reads.Join();

@@ -11,7 +11,7 @@ public sealed class PasswordCallTests
 {
     /// <summary>This matches etcd 3.6 and later. etcd 3.5 accepts a login with an empty password.</summary>
     [Fact]
-    public async Task An_empty_password_lets_nobody_in()
+    public async Task An_empty_password_never_authenticates()
     {
         await using CallServer server = await StartAsync();
         AuthUserChangePasswordRequest change = await ChangeAsync(server, new() { Name = "u", Password = "" });
@@ -30,7 +30,7 @@ public sealed class PasswordCallTests
     /// <summary>This member may lag: another member may have acknowledged AuthEnable before the login arrived.
     /// </summary>
     [Fact]
-    public async Task Whether_users_log_in_at_all_is_asked_of_the_cluster()
+    public async Task Authenticate_checks_whether_auth_is_enabled_with_a_linearizable_read()
     {
         await using CallServer server = await CallServer.StartAsync();
         AsyncUnaryCall<AuthenticateResponse> login = server.Users.AuthenticateAsync(new() { Name = "u" });
@@ -71,6 +71,6 @@ public sealed class PasswordCallTests
     {
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() =>
             call.ResponseAsync.WaitAsync(Eventually.Deadline));
-        Assert.Equal(Refusal.ToStatus(error), thrown.Status);
+        Assert.Equal(GrpcErrors.ToStatus(error), thrown.Status);
     }
 }

@@ -14,11 +14,11 @@ public sealed class QuotaTests
     {
         Action = AlarmRequest.Types.AlarmAction.Activate,
         Alarm = AlarmType.Nospace,
-        MemberID = AppliedWorld.MemberId,
+        MemberID = ApplyHarness.MemberId,
     };
 
     [Fact]
-    public async Task The_first_that_does_not_fit_raises_the_alarm_and_all_are_refused()
+    public async Task The_first_write_over_quota_raises_the_alarm_and_all_puts_fail()
     {
         await using CallServer server = await CallServer.StartAsync(quotaBytes: 1);
         Task[] puts = [.. Enumerable.Range(0, 3).Select(_ => RefusesAsync(server.KeyValues.PutAsync(Some.Put("a"))))];
@@ -45,7 +45,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public async Task While_the_alarm_lasts_it_does_not_matter_whether_there_is_room()
+    public async Task Puts_fail_while_the_alarm_is_active_even_with_free_space()
     {
         await using CallServer server = await CallServer.StartAsync();
         server.Must(new() { Alarm = NoSpace });
@@ -65,6 +65,6 @@ public sealed class QuotaTests
     {
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() =>
             call.ResponseAsync.WaitAsync(Eventually.Deadline));
-        Assert.Equal(Refusal.ToStatus(KvError.NoSpace), thrown.Status);
+        Assert.Equal(GrpcErrors.ToStatus(KvError.NoSpace), thrown.Status);
     }
 }

@@ -25,7 +25,7 @@ public sealed class SlowWatchClientTests
 
     [Theory]
     [MemberData(nameof(Requests))]
-    public async Task A_client_that_reads_no_answers_is_not_listened_to(string what, WatchRequest request)
+    public async Task Requests_are_not_read_while_the_client_reads_no_responses(string what, WatchRequest request)
     {
         await using WatchServer server = await WatchServer.StartAsync();
         using GrpcChannel channel = server.Connect();
@@ -43,7 +43,7 @@ public sealed class SlowWatchClientTests
     }
 
     [Fact]
-    public async Task It_costs_other_clients_nothing()
+    public async Task A_slow_client_does_not_affect_other_clients()
     {
         await using WatchServer server = await WatchServer.StartAsync();
         using GrpcChannel channel = server.Connect();

@@ -23,7 +23,7 @@ public sealed class UserCallTests
     [InlineData("range")]
     [InlineData("txn")]
     [InlineData("stream")]
-    public async Task A_right_that_was_given_elsewhere_counts_for_every_read_that_came_later(string call)
+    public async Task A_permission_granted_on_another_member_applies_to_later_reads(string call)
     {
         await using CallServer server = await StartAsync();
         server.Must(new() { AuthUserRevokeRole = new() { Name = "u", Role = "role" } }, "root");
@@ -37,7 +37,7 @@ public sealed class UserCallTests
     /// <summary>A caller that was authorized before an auth change must not receive data that may now be forbidden.
     /// </summary>
     [Fact]
-    public async Task A_stream_during_which_auth_changes_is_refused_the_rest()
+    public async Task A_range_stream_fails_if_auth_changes_midway()
     {
         const int Keys = 400;
         await using CallServer server = await CallServer.StartAsync();
@@ -51,7 +51,7 @@ public sealed class UserCallTests
         server.Must(new() { AuthRoleAdd = new() { Name = "another" } }, "root");
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(
             async () => await stream.ResponseStream.ReadAllAsync().CountAsync());
-        Assert.Equal(Refusal.ToStatus(KvError.AuthOldRevision), thrown.Status);
+        Assert.Equal(GrpcErrors.ToStatus(KvError.AuthOldRevision), thrown.Status);
     }
 
     /// <summary>This member may lag: another member may have acknowledged AuthEnable before the read arrived.
@@ -61,7 +61,7 @@ public sealed class UserCallTests
     [InlineData("txn")]
     [InlineData("stream")]
     [InlineData("lease")]
-    public async Task A_read_during_which_auth_was_turned_on_is_not_answered_to_nobody(string call)
+    public async Task An_anonymous_read_fails_if_auth_is_enabled_meanwhile(string call)
     {
         await using CallServer server = await CallServer.StartAsync();
         server.Must(new() { LeaseGrant = new() { ID = OwnLease, TTL = 60 } });
@@ -71,12 +71,12 @@ public sealed class UserCallTests
         server.TurnAuthOn();
         round.Finish(ReadOutcome.Confirmed);
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => answer.WaitAsync(Eventually.Deadline));
-        Assert.Equal(Refusal.ToStatus(KvError.UserEmpty), thrown.Status);
+        Assert.Equal(GrpcErrors.ToStatus(KvError.UserEmpty), thrown.Status);
     }
 
     /// <summary>The order is etcd's: validate the request, wait for the read index, then check permissions.</summary>
     [Fact]
-    public async Task What_may_not_be_read_is_refused_once_the_cluster_was_asked()
+    public async Task A_forbidden_read_is_rejected_after_the_ReadIndex_round()
     {
         await using CallServer server = await StartAsync();
         await RefusesAsync(KvError.EmptyKey, server.KeyValues.RangeAsync(new RangeRequest(), CallServer.As("nobody")));
@@ -96,7 +96,7 @@ public sealed class UserCallTests
 
     /// <summary>Renewing a lease also keeps its keys alive, so it requires write permission on them.</summary>
     [Fact]
-    public async Task A_lease_is_kept_alive_by_those_who_may_write_its_keys()
+    public async Task Renewing_a_lease_requires_write_permission_on_its_keys()
     {
         await using CallServer server = await StartAsync();
         Task<long> own = KeepAliveAsync(server, OwnLease, "u");
@@ -104,11 +104,11 @@ public sealed class UserCallTests
         Assert.Equal(60, await own);
         Assert.Equal(60, await KeepAliveAsync(server, ForeignLease, "root"));
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => KeepAliveAsync(server, ForeignLease, "u"));
-        Assert.Equal(Refusal.ToStatus(KvError.PermissionDenied), thrown.Status);
+        Assert.Equal(GrpcErrors.ToStatus(KvError.PermissionDenied), thrown.Status);
     }
 
     [Fact]
-    public async Task Leases_are_listed_for_those_who_may_read_their_keys()
+    public async Task Listing_leases_requires_read_permission_on_their_keys()
     {
         await using CallServer server = await StartAsync();
         var request = new LeaseLeasesRequest();
@@ -117,7 +117,7 @@ public sealed class UserCallTests
     }
 
     [Fact]
-    public async Task The_keys_of_a_lease_are_told_to_those_who_may_read_them()
+    public async Task Listing_the_keys_of_a_lease_requires_read_permission()
     {
         await using CallServer server = await StartAsync();
         foreach ((long id, bool may) in (IEnumerable<(long, bool)>)[(OwnLease, true), (ForeignLease, false)])
@@ -200,6 +200,6 @@ public sealed class UserCallTests
     {
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() =>
             call.ResponseAsync.WaitAsync(Eventually.Deadline));
-        Assert.Equal(Refusal.ToStatus(error), thrown.Status);
+        Assert.Equal(GrpcErrors.ToStatus(error), thrown.Status);
     }
 }

@@ -9,7 +9,7 @@ namespace Kv.Node.Tests.Calls;
 public sealed class WatchFiguresTests
 {
     [Fact]
-    public async Task What_is_sent_is_timed_by_what_it_is()
+    public async Task Send_durations_are_recorded_by_response_type()
     {
         await using WatchServer server = await WatchServer.StartAsync();
         using GrpcChannel channel = server.Connect();
@@ -35,7 +35,7 @@ public sealed class WatchFiguresTests
     }
 
     [Fact]
-    public async Task What_is_no_request_ends_the_stream_and_is_counted()
+    public async Task A_malformed_request_ends_the_stream_and_is_counted()
     {
         await using WatchServer server = await WatchServer.StartAsync();
         using GrpcChannel channel = server.Connect();

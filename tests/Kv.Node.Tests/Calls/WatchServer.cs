@@ -17,7 +17,7 @@ namespace Kv.Node.Tests.Calls;
 /// <summary>The Watch service over HTTP/2, on a store that the test writes to.</summary>
 internal sealed class WatchServer : IAsyncDisposable
 {
-    private readonly StoreWorld _world = new();
+    private readonly StoreHarness _world = new();
     private readonly ThreadLane _lane = new();
     private readonly GrpcServer _server = new(new GrpcServerOptions());
 
@@ -29,13 +29,13 @@ internal sealed class WatchServer : IAsyncDisposable
         var store = new StoreParts(
             _world.Backend,
             _world.Store,
-            new LeaseBook(_world.Backend, ttlMin: 1),
-            new AlarmBook(_world.Backend),
-            new MemberBook(_world.Backend),
-            new AuthBook(_world.Backend),
+            new LeaseStore(_world.Backend, ttlMin: 1),
+            new AlarmStore(_world.Backend),
+            new MembershipStore(_world.Backend),
+            new AuthStore(_world.Backend),
             new SimpleTokens(new ManualTime(), TimeSpan.FromMinutes(5)));
-        var gate = new Gate(store.Auth, store, (SimpleTokens)store.Tokens, takesCertificates: false);
-        _server.Add(new WatchCalls(Hub, gate, new WatchObserver(Metrics.Watch, Metrics.Requests)).Bind());
+        var gate = new Authorizer(store.Auth, store, (SimpleTokens)store.Tokens, takesCertificates: false);
+        _server.Add(new WatchGrpcService(Hub, gate, new WatchObserver(Metrics.Watch, Metrics.Requests)).Bind());
     }
 
     public NodeMetrics Metrics { get; } = new(() => []);

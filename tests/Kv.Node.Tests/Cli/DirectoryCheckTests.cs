@@ -13,7 +13,7 @@ public sealed class DirectoryCheckTests
     [InlineData("3.5.30-killed")]
     [InlineData("3.6.13-auth")]
     [InlineData("3.7.1-clustersnap-m3")]
-    public void Sound_directories_are_called_sound(string name)
+    public void Intact_directories_pass_the_check(string name)
     {
         (int exit, JsonElement[] findings) = Check(name);
 
@@ -33,7 +33,7 @@ public sealed class DirectoryCheckTests
     [InlineData("wal-flip-length", "member/wal/", "")]
     [InlineData("wal-missing", "member/wal", "the WAL is missing")]
     [InlineData("wal-zero-middle-sector", "member/wal/", "")]
-    public void Damage_is_found_and_placed(string injury, string place, string finding)
+    public void Damage_is_reported_with_its_location(string injury, string place, string finding)
     {
         (int exit, JsonElement[] findings) = Check($"3.5.30-damaged-{injury}");
 

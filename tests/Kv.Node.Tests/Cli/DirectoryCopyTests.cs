@@ -32,7 +32,7 @@ public sealed class DirectoryCopyTests
     }
 
     [Fact]
-    public void What_cannot_be_copied_is_told()
+    public void An_invalid_source_or_target_is_reported()
     {
         using TempDirectory directory = new();
         string data = directory["data"];
@@ -48,7 +48,7 @@ public sealed class DirectoryCopyTests
     }
 
     [Fact]
-    public void Room_is_looked_for_first()
+    public void Free_space_is_checked_before_copying()
     {
         using var disk = new SimulatedDisk(new Random(1));
         Fill(disk);
@@ -62,7 +62,7 @@ public sealed class DirectoryCopyTests
 
     [Theory]
     [Seeds(50)]
-    public void A_copy_that_is_ended_at_any_moment_is_there_whole_or_not_at_all(int seed)
+    public void An_interrupted_copy_is_complete_or_absent(int seed)
     {
         var random = new Random(seed);
         using var disk = new SimulatedDisk(random);

@@ -8,7 +8,7 @@ public sealed class HealthProbeTests
     [Theory]
     [InlineData(200, 0)]
     [InlineData(503, 1)]
-    public async Task The_exit_code_is_that_of_the_answer(int status, int expected)
+    public async Task The_exit_code_follows_the_HTTP_status(int status, int expected)
     {
         using HttpListener listener = Listen(out string url);
         Task answered = AnswerAsync(listener, status);
@@ -22,7 +22,7 @@ public sealed class HealthProbeTests
     }
 
     [Fact]
-    public async Task Nobody_there_is_no_good_answer()
+    public async Task An_unreachable_endpoint_fails_the_probe()
     {
         var error = new StringWriter();
 
@@ -36,7 +36,7 @@ public sealed class HealthProbeTests
     [InlineData("127.0.0.1")]
     [InlineData("file:///etc/passwd")]
     [InlineData("")]
-    public async Task What_is_no_address_is_refused(string url)
+    public async Task An_invalid_URL_is_rejected(string url)
     {
         var error = new StringWriter();
 

@@ -30,7 +30,7 @@ public sealed class NodeCommandsTests
     }
 
     [Fact]
-    public void Status_comes_in_four_forms()
+    public void Status_supports_four_output_formats()
     {
         using TempDirectory directory = Fixture.Decompress("3.7.1-snapshot.db");
         string file = directory["3.7.1-snapshot.db"];
@@ -113,7 +113,7 @@ public sealed class NodeCommandsTests
     }
 
     [Fact]
-    public void Mistakes_are_told_and_change_nothing()
+    public void Usage_errors_are_reported_and_change_nothing()
     {
         Assert.Equal((1, "Error: stat nofile: no such file or directory\n"), Failure("snapshot", "status", "nofile"));
         Assert.Equal((1, "Error: stat nofile: no such file or directory\n"), Failure("hashkv", "nofile"));
@@ -131,8 +131,8 @@ public sealed class NodeCommandsTests
     [InlineData(true, "check")]
     [InlineData(false, "--data-dir", "check")]
     [InlineData(false)]
-    public void Commands_are_told_from_flags_of_the_server(bool areMeant, params string[] arguments) =>
-        Assert.Equal(areMeant, NodeCommands.AreMeant(arguments));
+    public void Subcommands_are_distinguished_from_server_flags(bool areMeant, params string[] arguments) =>
+        Assert.Equal(areMeant, NodeCommands.IsCommand(arguments));
 
     [Theory]
     [InlineData(0, "0 B")]
@@ -142,7 +142,7 @@ public sealed class NodeCommandsTests
     [InlineData(253_952, "254 kB")]
     [InlineData(2_147_483_648, "2.1 GB")]
     [InlineData(1_000_000_000_000, "1.0 TB")]
-    public void Sizes_are_short(long bytes, string text) => Assert.Equal(text, HumanBytes.Format(bytes));
+    public void Sizes_are_human_readable(long bytes, string text) => Assert.Equal(text, HumanBytes.Format(bytes));
 
     internal static (int Exit, string Output, string Error) Run(params string[] arguments)
     {

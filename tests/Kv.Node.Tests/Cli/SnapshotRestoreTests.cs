@@ -61,7 +61,7 @@ public sealed class SnapshotRestoreTests
     }
 
     [Fact]
-    public void Members_of_a_cluster_agree_on_everything_but_who_they_are()
+    public void Restored_members_differ_only_in_their_member_ID()
     {
         using TempDirectory directory = Fixture.Decompress("3.7.1-snapshot.db");
         LogSummary[] logs =
@@ -84,7 +84,7 @@ public sealed class SnapshotRestoreTests
     }
 
     [Fact]
-    public void A_raised_revision_is_the_last_and_all_before_it_compacted()
+    public void A_bumped_revision_becomes_current_and_is_marked_compacted()
     {
         using TempDirectory directory = Fixture.Decompress("3.7.1-snapshot.db");
         string data = directory["data"];
@@ -129,7 +129,7 @@ public sealed class SnapshotRestoreTests
     }
 
     [Fact]
-    public void What_makes_no_sense_is_refused_before_anything_is_written()
+    public void Invalid_arguments_are_rejected_before_anything_is_written()
     {
         using TempDirectory directory = Fixture.Decompress("3.7.1-snapshot.db");
         string file = directory["3.7.1-snapshot.db"];

@@ -36,7 +36,7 @@ public sealed class StagedRestoreTests
     }
 
     [Fact]
-    public void A_directory_that_is_there_is_left_as_it_is_whatever_became_of_the_snapshot()
+    public void An_existing_data_directory_is_kept_regardless_of_the_snapshot()
     {
         using TempDirectory directory = Fixture.Decompress(Older);
         string data = directory["data"];
@@ -76,7 +76,7 @@ public sealed class StagedRestoreTests
     }
 
     [Fact]
-    public void What_is_no_snapshot_is_refused_by_name()
+    public void An_invalid_snapshot_source_is_reported()
     {
         using TempDirectory directory = new();
         File.WriteAllText(directory[Older], "Dear reader,");
@@ -93,7 +93,7 @@ public sealed class StagedRestoreTests
     /// <summary>The pod's volume was wiped. Restoring the snapshot again would lose everything that the member has
     /// acknowledged since.</summary>
     [Fact]
-    public void A_pod_that_had_data_is_given_none_a_second_time()
+    public void Restore_is_refused_if_the_marker_shows_earlier_data()
     {
         using TempDirectory directory = Fixture.Decompress(Older);
         File.WriteAllText(directory["marker"], "");
@@ -108,7 +108,7 @@ public sealed class StagedRestoreTests
 
     [Theory]
     [Seeds(30)]
-    public async Task A_restore_that_is_ended_at_any_moment_leaves_nothing_or_all(int seed)
+    public async Task An_interrupted_restore_is_complete_or_absent(int seed)
     {
         var random = new Random(seed);
         using TempDirectory directory = Fixture.Decompress(Older);
@@ -144,7 +144,7 @@ public sealed class StagedRestoreTests
     }
 
     [Fact]
-    public async Task Room_is_looked_for_first_and_its_want_is_told_in_bytes()
+    public async Task Free_space_is_checked_first_and_a_shortage_is_reported_with_sizes()
     {
         using TempDirectory directory = Fixture.Decompress(Older);
         byte[] snapshot = File.ReadAllBytes(directory[Older]);

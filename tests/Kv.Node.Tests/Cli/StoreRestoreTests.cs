@@ -32,7 +32,7 @@ public sealed class StoreRestoreTests : IAsyncLifetime
         .Addresses.First();
 
     [Fact]
-    public void An_object_of_a_store_is_restored_as_a_file_is()
+    public void An_S3_object_is_restored_like_a_file()
     {
         (int exit, _, string error) = Restore("s3://backups/demo/of%20a%20day.db");
 
@@ -44,7 +44,7 @@ public sealed class StoreRestoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public void What_the_store_lacks_or_has_damaged_is_told()
+    public void A_missing_or_corrupt_object_is_reported()
     {
         Assert.Equal((1, "Error: s3://backups/demo/other.db: no such object\n"), Told("s3://backups/demo/other.db"));
         _content[7_000] ^= 1;

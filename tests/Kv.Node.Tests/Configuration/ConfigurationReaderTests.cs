@@ -7,7 +7,7 @@ namespace Kv.Node.Tests.Configuration;
 public sealed class ConfigurationReaderTests
 {
     [Fact]
-    public void Without_flags_it_is_what_etcd_is_without_flags()
+    public void Defaults_match_those_of_etcd()
     {
         NodeConfiguration configuration = Read();
 
@@ -32,7 +32,7 @@ public sealed class ConfigurationReaderTests
     }
 
     [Fact]
-    public void A_member_with_a_name_is_its_own_cluster()
+    public void The_initial_cluster_defaults_to_the_named_member_alone()
     {
         NodeConfiguration configuration =
             Read("--name", "m1", "--initial-advertise-peer-urls", "http://10.0.0.1:2380,http://10.0.0.2:2380");
@@ -44,7 +44,7 @@ public sealed class ConfigurationReaderTests
     }
 
     [Fact]
-    public void A_log_directory_of_its_own_is_used_as_it_is()
+    public void A_separate_WAL_directory_is_used_as_given()
     {
         StorageSettings storage = Read("--data-dir", "/d", "--wal-dir", "/w").Storage;
 
@@ -83,7 +83,7 @@ public sealed class ConfigurationReaderTests
     [InlineData("31", 31)]
     [InlineData("3", 10)]
     [InlineData("99", 10)]
-    public void A_cost_that_no_hash_can_have_is_the_default(string given, int cost) =>
+    public void An_out_of_range_bcrypt_cost_falls_back_to_the_default(string given, int cost) =>
         Assert.Equal(cost, Read("--bcrypt-cost", given).Auth.BcryptCost);
 
     [Theory]
@@ -94,7 +94,7 @@ public sealed class ConfigurationReaderTests
         Assert.Equal(areDropped, Read("--enable-v2", "--v2-deprecation", stage).Bootstrap.DropsV2Keys);
 
     [Fact]
-    public void Tokens_live_as_long_as_is_said()
+    public void The_token_TTL_follows_its_flag()
     {
         Assert.Equal(TimeSpan.FromMinutes(5), Read().Auth.TokenLifetime);
         Assert.Equal(TimeSpan.FromSeconds(7), Read("--auth-token-ttl", "7").Auth.TokenLifetime);
@@ -110,7 +110,7 @@ public sealed class ConfigurationReaderTests
     }
 
     [Fact]
-    public void A_gate_of_its_own_goes_before_its_group()
+    public void An_explicit_feature_gate_overrides_its_group()
     {
         FeatureGates gates = Read("--feature-gates=AllAlpha=true,LeaseCheckpoint=false,AllBeta=false").Features;
 
@@ -120,7 +120,7 @@ public sealed class ConfigurationReaderTests
     }
 
     [Fact]
-    public void Log_outputs_are_named_once()
+    public void Log_outputs_are_deduplicated()
     {
         LogSettings log =
             Read("--log-outputs=default,stderr,/tmp/x.log", "--log-level=debug", "--log-format=console").Log;
@@ -131,7 +131,7 @@ public sealed class ConfigurationReaderTests
     }
 
     [Fact]
-    public void Etcds_sample_file_sets_what_it_says()
+    public void The_sample_config_file_of_etcd_is_parsed()
     {
         const string Yaml = """
             # This is the configuration of a lone server.

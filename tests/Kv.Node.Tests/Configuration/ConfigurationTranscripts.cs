@@ -18,7 +18,7 @@ public sealed class ConfigurationTranscripts
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void Plays_as_written(string path) => Transcript.Check(path, Answer);
+    public void Output_matches_the_transcript(string path) => Transcript.Check(path, Answer);
 
     private string Answer(Command command)
     {

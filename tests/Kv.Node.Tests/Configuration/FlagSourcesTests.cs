@@ -50,7 +50,7 @@ public sealed class FlagSourcesTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_setting_means_the_same_wherever_it_stands(string name)
+    public void A_setting_is_the_same_as_flag_variable_or_config_file_entry(string name)
     {
         (string Name, string Value)[] without = Companions.TryGetValue(name, out var companion) ? [companion] : [];
         if (name.Contains("log-rotation", StringComparison.Ordinal))

@@ -18,7 +18,7 @@ public sealed class FlagTableTests
     ];
 
     [Fact]
-    public void The_document_shows_the_table()
+    public void The_flag_reference_matches_the_flag_table()
     {
         string path = Path.Combine(SourceFolder(), "../../../docs/flags.md");
         string text = File.ReadAllText(path);
@@ -34,7 +34,7 @@ public sealed class FlagTableTests
     }
 
     [Fact]
-    public void No_flag_is_missing_or_twice()
+    public void No_flag_is_missing_or_duplicated()
     {
         Assert.All(Etcd, name => Assert.NotNull(FlagTable.Find(name)));
         Assert.Distinct(FlagTable.All.Select(flag => flag.EnvironmentName));
@@ -42,7 +42,7 @@ public sealed class FlagTableTests
 
     [Fact]
     public void Every_default_is_a_value_of_its_kind() =>
-        Assert.All(FlagTable.All, flag => Assert.Null(FlagText.FaultIn(flag, flag.Default)));
+        Assert.All(FlagTable.All, flag => Assert.Null(FlagText.FindError(flag, flag.Default)));
 
     [Fact]
     public void Every_flag_that_is_not_implemented_says_why() =>
@@ -51,7 +51,7 @@ public sealed class FlagTableTests
             flag => Assert.NotEmpty(flag.Reason));
 
     [Fact]
-    public void Help_names_every_flag_but_those_given_up()
+    public void Help_lists_every_flag_except_removed_ones()
     {
         string usage = FlagTable.ToUsage();
 

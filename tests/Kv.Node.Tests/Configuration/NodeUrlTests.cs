@@ -13,7 +13,7 @@ public sealed class NodeUrlTests
     [InlineData("unix:/run/a.sock")]
     [InlineData("unixs:a.sock")]
     [InlineData("unixs://localhost:12345")]
-    public void Is_written_as_it_was_read(string text)
+    public void A_valid_URL_round_trips(string text)
     {
         Assert.True(NodeUrl.TryParse(text, out NodeUrl? url, out _));
         Assert.Equal(text, url.ToString());
@@ -33,7 +33,7 @@ public sealed class NodeUrlTests
     [InlineData("http://a:1?q")]
     [InlineData("http://user@a:1")]
     [InlineData("unix://")]
-    public void Is_refused_with_a_reason(string text)
+    public void An_invalid_URL_is_rejected_with_a_reason(string text)
     {
         Assert.False(NodeUrl.TryParse(text, out _, out string? fault));
         Assert.Contains(text, fault);

@@ -18,7 +18,7 @@ public sealed class CorruptionRulesTests
     [InlineData(0xB, 10, true)]
     [InlineData(0xB, 9, false)] // different compact revision: not comparable
     [InlineData(0xB, 11, false)]
-    public void Hashes_of_one_compaction_are_equal_or_a_member_is_wrong(uint hash, long compacted, bool differ) =>
+    public void Hashes_are_compared_only_at_the_same_compact_revision(uint hash, long compacted, bool differ) =>
         Assert.Equal(differ, CorruptionRules.Differ(Own, new PeerHash(Revision, hash, compacted, Revision)));
 
     /// <summary>Each letter is a member's hash, with the leader first. ? means no response, and ! means a different
@@ -39,11 +39,11 @@ public sealed class CorruptionRulesTests
     [InlineData("a a a b ?", "4", true, true)]
     [InlineData("a a !", "", true, false)]
     [InlineData("a", "", true, true)]
-    public void Who_differs_from_the_majority_is_wrong(string hashes, string alarmed, bool hasMajority, bool isFinal)
+    public void A_minority_hash_marks_a_member_corrupt(string hashes, string alarmed, bool hasMajority, bool isFinal)
     {
         string[] each = hashes.Split(' ');
         HashReply[] replies = [.. each.Skip(1).Select((hash, index) => Reply((ulong)index + 2, hash))];
-        CompactionVerdict verdict = CorruptionRules.OfCompaction(Self, Own, replies);
+        CompactionVerdict verdict = CorruptionRules.CompareCompaction(Self, Own, replies);
 
         Assert.Equal(alarmed, string.Join(' ', verdict.Alarmed.Order()));
         Assert.Equal(hasMajority, verdict.HasMajority);
@@ -60,7 +60,7 @@ public sealed class CorruptionRulesTests
     [InlineData(20, 12, 0xB, "")] // both compacted during the check
     [InlineData(20, 13, 0xB, "CompactedBeyondLeader")]
     [InlineData(26, 13, 0xB, "AheadOfLeader CompactedBeyondLeader")]
-    public void No_member_is_ahead_of_its_leader(long current, long compacted, uint hash, string faults)
+    public void A_member_ahead_of_its_leader_is_reported(long current, long compacted, uint hash, string faults)
     {
         HashReply[] replies =
         [
@@ -68,7 +68,7 @@ public sealed class CorruptionRulesTests
             new(3, [], new PeerHash(current, hash, compacted, Revision)),
         ];
         var after = new KeyValueHash(0xC, CompactRevision: 12, Revision: 25);
-        PeriodicFinding[] found = [.. CorruptionRules.OfCurrent(Self, Own, after, replies)];
+        PeriodicFinding[] found = [.. CorruptionRules.CompareCurrent(Self, Own, after, replies)];
 
         Assert.Equal(faults, string.Join(' ', found.Select(finding => finding.Fault)));
         Assert.All(found, finding => Assert.Equal(3UL, finding.Member));
@@ -79,11 +79,11 @@ public sealed class CorruptionRulesTests
     [InlineData(0xA, 10, 20, false)]
     [InlineData(0xB, 11, 20, false)]
     [InlineData(0xB, 10, 21, false)]
-    public void A_leader_whose_own_hash_changes_without_a_change_is_wrong(
+    public void A_leader_whose_hash_changes_at_the_same_revision_is_reported(
         uint hash, long compacted, long revision, bool isWrong)
     {
         PeriodicFinding[] found =
-            [.. CorruptionRules.OfCurrent(Self, Own, new KeyValueHash(hash, compacted, revision), [])];
+            [.. CorruptionRules.CompareCurrent(Self, Own, new KeyValueHash(hash, compacted, revision), [])];
         PeriodicFinding[] expected = isWrong ? [new PeriodicFinding(Self, PeriodicFault.OwnHash, default)] : [];
         Assert.Equal(expected, found);
     }

@@ -5,7 +5,7 @@ namespace Kv.Node.Tests.Disk;
 public sealed class FixtureTests
 {
     [Fact]
-    public void Archives_unpack_with_their_holes()
+    public void Archives_with_sparse_files_are_unpacked()
     {
         using TempDirectory unpacked = Fixture.Unpack("3.5.30-clean");
         string[] segments = Directory.GetFiles(unpacked["m1.etcd/member/wal"], "*.wal");
@@ -14,7 +14,7 @@ public sealed class FixtureTests
     }
 
     [Fact]
-    public void Snapshots_and_expectations_are_at_hand()
+    public void Snapshot_and_expectation_fixtures_are_available()
     {
         using TempDirectory snapshot = Fixture.Decompress("3.5.30-snapshot.db");
         Assert.Equal(32, new FileInfo(snapshot["3.5.30-snapshot.db"]).Length % 512);

@@ -12,7 +12,7 @@ public sealed class RealDiskTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public void What_is_written_is_read_back()
+    public void Written_bytes_are_read_back()
     {
         using IFile file = _disk.Open(_temp["f"], FileAccessMode.Create);
         file.Write(3, "abc"u8);
@@ -50,7 +50,7 @@ public sealed class RealDiskTests : IDisposable
     }
 
     [Fact]
-    public void Reserved_room_reads_as_zeros_and_outlasts_a_truncation()
+    public void Preallocated_space_reads_as_zeros_and_can_be_truncated()
     {
         using IFile file = _disk.Open(_temp["f"], FileAccessMode.Create);
         file.Write(0, "abc"u8);
@@ -67,7 +67,7 @@ public sealed class RealDiskTests : IDisposable
     }
 
     [Fact]
-    public unsafe void A_view_shows_what_the_file_grows_to()
+    public unsafe void A_mapped_view_sees_appended_data()
     {
         using IFile file = _disk.Open(_temp["f"], FileAccessMode.Create);
         file.Write(0, "abc"u8);
@@ -98,7 +98,7 @@ public sealed class RealDiskTests : IDisposable
     }
 
     [Fact]
-    public async Task A_large_file_loses_its_name_at_once_and_its_content_bit_by_bit()
+    public async Task A_large_file_is_unlinked_at_once_and_truncated_gradually()
     {
         const long Bytes = 20 << 20;
         using IFile file = _disk.Open(_temp["f"], FileAccessMode.Create);
@@ -129,7 +129,7 @@ public sealed class RealDiskTests : IDisposable
 
     /// <summary>/dev/full is a disk that is always full.</summary>
     [Fact]
-    public void A_full_disk_is_told_from_other_failures()
+    public void A_full_disk_throws_DiskFullException()
     {
         using IFile full = _disk.Open("/dev/full", FileAccessMode.ReadWrite);
         DiskFullException failure = Assert.Throws<DiskFullException>(() => full.Write(0, "x"u8));

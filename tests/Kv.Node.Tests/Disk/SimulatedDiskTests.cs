@@ -85,7 +85,7 @@ public sealed class SimulatedDiskTests
     }
 
     [Fact]
-    public void A_sync_that_failed_stays_failed()
+    public void Data_of_a_failed_sync_may_be_lost_despite_a_later_sync()
     {
         int lost = 0;
         for (int seed = 0; seed < 100; seed++)
@@ -107,7 +107,7 @@ public sealed class SimulatedDiskTests
     }
 
     [Fact]
-    public void A_crash_may_undo_changes_of_names_that_were_not_synced()
+    public void A_crash_may_undo_unsynced_directory_changes()
     {
         var outcomes = new HashSet<string>();
         for (int seed = 0; seed < 400; seed++)
@@ -124,7 +124,7 @@ public sealed class SimulatedDiskTests
 
     [Theory]
     [Seeds(50)]
-    public void A_synced_directory_keeps_its_names(int seed)
+    public void Synced_directory_entries_survive_a_crash(int seed)
     {
         using SimulatedDisk disk = WithFile(seed, out _);
         disk.CreateDirectory("/e");
@@ -142,7 +142,7 @@ public sealed class SimulatedDiskTests
     /// <summary>Every modifying operation is a possible crash point. After a crash, all operations fail until power is
     /// restored, and files opened earlier stay unusable.</summary>
     [Fact]
-    public void The_power_goes_at_the_operation_asked_for()
+    public void Power_fails_at_the_configured_operation()
     {
         for (int operation = 1; operation <= 5; operation++)
         {
@@ -201,7 +201,7 @@ public sealed class SimulatedDiskTests
     }
 
     [Fact]
-    public unsafe void A_view_shows_what_the_file_grows_to()
+    public unsafe void A_mapped_view_sees_appended_data()
     {
         using SimulatedDisk disk = WithFile(1, out IFile file);
         using IFileView view = file.Map(1L << 30);

@@ -16,7 +16,7 @@ public sealed class JsonRequestTests
     private static readonly JsonParser Twin = new(JsonParser.Settings.Default.WithIgnoreUnknownFields(true));
 
     [Fact]
-    public void Recorded_requests_become_the_messages_they_say()
+    public void Recorded_requests_parse_to_the_expected_messages()
     {
         int compared = 0;
         foreach ((GatewayRoute route, JsonElement request, _) in Recorded())
@@ -45,7 +45,7 @@ public sealed class JsonRequestTests
 
             byte[] message = Twin.Parse(response.GetRawText(), route.Response).ToByteArray();
             var json = new System.Buffers.ArrayBufferWriter<byte>();
-            JsonAnswer.Write(json, message, route.Response);
+            JsonResponse.Write(json, message, route.Response);
             using var written = JsonDocument.Parse(json.WrittenMemory);
             Assert.True(JsonElement.DeepEquals(response, written.RootElement), written.RootElement.GetRawText());
             compared++;
@@ -83,7 +83,7 @@ public sealed class JsonRequestTests
     [InlineData("1e99999999999")]
     [InlineData("true")]
     [InlineData("[]")]
-    public void What_is_no_whole_number_of_64_bits_is_refused(string json)
+    public void An_invalid_int64_is_rejected(string json)
     {
         string message = Refusal($$"""{"limit":{{json}}}""", RangeRequest.Descriptor);
         Assert.StartsWith(
@@ -113,7 +113,7 @@ public sealed class JsonRequestTests
     [InlineData("Y=Q=")]
     [InlineData("-+8=")]
     [InlineData("YQ= =")]
-    public void What_is_no_base64_is_refused(string text) => Assert.Equal(
+    public void Invalid_base64_is_rejected(string text) => Assert.Equal(
         $"proto: (line 1:8): invalid value for bytes field key: \"{text}\"",
         Refusal($$"""{"key":"{{text}}"}""", RangeRequest.Descriptor));
 
@@ -130,7 +130,7 @@ public sealed class JsonRequestTests
     }
 
     [Fact]
-    public void What_is_there_and_zero_is_told_from_what_is_not_there()
+    public void An_explicit_zero_is_distinguished_from_an_absent_field()
     {
         var compare = (Compare)Read("""{"target":"VERSION","version":"0"}""", Compare.Descriptor);
         var watch = (WatchRequest)Read("""{"progress_request":{}}""", WatchRequest.Descriptor);
@@ -146,7 +146,7 @@ public sealed class JsonRequestTests
     [InlineData("{\"range_end\":\"\",\"rangeEnd\":\"\"}", "proto: (line 1:17): duplicate field \"rangeEnd\"")]
     [InlineData("{\"serializable\":1}", "proto: (line 1:17): invalid value for bool field serializable: 1")]
     [InlineData("{\"serializable\":{\"a\":1}}", "proto: (line 1:17): invalid value for bool field serializable: {")]
-    public void Refusals_say_what_and_where(string json, string message) =>
+    public void Parse_errors_give_the_cause_and_position(string json, string message) =>
         Assert.Equal(message, Refusal(json, RangeRequest.Descriptor));
 
     [Fact]
@@ -163,7 +163,7 @@ public sealed class JsonRequestTests
     /// <summary>A mutated body must either be rejected cleanly or produce a valid message.</summary>
     [Theory]
     [Seeds(5)]
-    public void Altered_bodies_end_in_one_of_two_ways(int seed)
+    public void Mutated_bodies_are_parsed_or_cleanly_rejected(int seed)
     {
         var random = new Random(seed);
         int refused = 0;
@@ -186,7 +186,7 @@ public sealed class JsonRequestTests
                     route.Request.Parser.ParseFrom(message);
                     read++;
                 }
-                catch (JsonRefusedException)
+                catch (InvalidJsonRequestException)
                 {
                     refused++;
                 }
@@ -200,7 +200,7 @@ public sealed class JsonRequestTests
         type.Parser.ParseFrom(JsonRequest.ToMessage(Encoding.UTF8.GetBytes(json), type));
 
     private static string Refusal(string json, MessageDescriptor type) =>
-        Assert.Throws<JsonRefusedException>(() => Read(json, type)).Message;
+        Assert.Throws<InvalidJsonRequestException>(() => Read(json, type)).Message;
 
     private static bool TryTwin(string json, MessageDescriptor type, out IMessage? message)
     {

@@ -28,7 +28,7 @@ public sealed class JsonScannerTests
     [InlineData("{", "unexpected EOF")]
     [InlineData("[\"a", "unexpected EOF")]
     [InlineData("-", "unexpected EOF")]
-    public void Says_what_is_wrong_as_Go_does(string text, string problem)
+    public void Error_messages_match_those_of_Go(string text, string problem)
     {
         JsonScanner scanner = Scan(Encoding.UTF8.GetBytes(text), piece: int.MaxValue, out _);
 
@@ -51,7 +51,7 @@ public sealed class JsonScannerTests
     }
 
     [Fact]
-    public void Nothing_is_neither_a_value_nor_a_problem()
+    public void Whitespace_alone_is_neither_a_value_nor_an_error()
     {
         JsonScanner scanner = Scan(" \r\n\t"u8.ToArray(), piece: 1, out _);
 
@@ -59,7 +59,7 @@ public sealed class JsonScannerTests
     }
 
     [Fact]
-    public void Nesting_without_end_is_a_problem_and_no_crash()
+    public void Excessive_nesting_is_an_error_and_not_a_crash()
     {
         byte[] text = new byte[10_000_000];
         text.AsSpan().Fill((byte)'[');
@@ -71,7 +71,7 @@ public sealed class JsonScannerTests
     /// </summary>
     [Theory]
     [Seeds(20)]
-    public void Takes_what_is_JSON_and_nothing_else(int seed)
+    public void Accepts_only_valid_JSON(int seed)
     {
         var random = new Random(seed);
         int taken = 0;

@@ -20,7 +20,7 @@ public sealed class BackpressureTests
     private int _begun;
 
     [Fact]
-    public async Task A_connection_with_many_calls_has_to_finish_some_and_others_need_not_wait()
+    public async Task A_connection_with_many_calls_is_throttled_without_delaying_others()
     {
         await using GrpcServer server = await StartAsync();
         using Socket flood = Open(server);
@@ -30,24 +30,24 @@ public sealed class BackpressureTests
 
         using Socket other = Open(server);
         Call(other, Finish, 1);
-        new StreamEnds(other).Await(1);
-        new StreamEnds(flood).Await(Many);
+        new StreamEndReader(other).Await(1);
+        new StreamEndReader(flood).Await(Many);
         Assert.Equal(Many, _begun);
     }
 
     /// <summary>The server must keep reading slowly, because a later request may be needed to finish the earlier calls.
     /// </summary>
     [Fact]
-    public async Task What_ends_the_calls_may_be_behind_them()
+    public async Task A_throttled_connection_still_reads_the_request_that_unblocks_its_calls()
     {
         await using GrpcServer server = await StartAsync();
         using Socket flood = Open(server);
         Call(flood, [.. Enumerable.Repeat(Write, 3 * Backpressure.CallsFree), Finish]);
-        new StreamEnds(flood).Await((3 * Backpressure.CallsFree) + 1);
+        new StreamEndReader(flood).Await((3 * Backpressure.CallsFree) + 1);
     }
 
     [Fact]
-    public async Task With_nothing_else_to_do_everything_is_read()
+    public async Task All_requests_are_read_when_backpressure_is_not_needed()
     {
         _isNeeded = false;
         await using GrpcServer server = await StartAsync();

@@ -149,7 +149,7 @@ public sealed class BadInputTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Headers_beyond_all_bounds_cost_their_sender_the_connection()
+    public async Task Oversized_headers_close_the_connection()
     {
         HttpRequestMessage request = Wire.Request(_server, Echo, new Note());
         for (int number = 0; number < 20; number++)

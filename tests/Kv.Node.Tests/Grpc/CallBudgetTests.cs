@@ -21,7 +21,7 @@ public sealed class CallBudgetTests
     private static readonly Status Full = new(StatusCode.ResourceExhausted, "too many requests");
 
     [Fact]
-    public async Task A_call_too_many_is_refused_at_once_and_counted()
+    public async Task A_call_over_the_limit_is_rejected_at_once_and_counted()
     {
         CallBudget budget = Budget(calls: 1);
         await using NotesServer server = await StartAsync(budget);
@@ -45,7 +45,7 @@ public sealed class CallBudgetTests
     }
 
     [Fact]
-    public async Task Who_is_first_in_line_is_never_refused()
+    public async Task Priority_methods_are_never_rejected()
     {
         CallBudget budget = Budget(calls: 0, bytes: 1);
         await using NotesServer server = await StartAsync(budget, method => method.Name == "Echo");
@@ -59,7 +59,7 @@ public sealed class CallBudgetTests
     }
 
     [Fact]
-    public async Task A_large_request_is_refused_before_it_has_come()
+    public async Task A_large_request_is_rejected_before_its_body_arrives()
     {
         CallBudget budget = Budget(bytes: LargeBytes);
         await using NotesServer server = await StartAsync(budget);
@@ -71,7 +71,7 @@ public sealed class CallBudgetTests
         using Socket second = Open(server);
         second.Send(RawHttp2.Call(1, NotesServer.RawPath));
         second.Send(Beginning(stream: 1, LargeBytes));
-        new StreamEnds(second).Await(1);
+        new StreamEndReader(second).Await(1);
         Assert.Equal(1, budget.Refused(CallLimit.Bytes));
 
         first.Dispose();
@@ -79,7 +79,7 @@ public sealed class CallBudgetTests
     }
 
     [Fact]
-    public async Task One_connection_cannot_take_all_there_is()
+    public async Task One_connection_cannot_use_the_whole_budget()
     {
         CallBudget budget = Budget(bytes: 10 * LargeBytes, connectionBytes: LargeBytes);
         await using NotesServer server = await StartAsync(budget);
@@ -89,7 +89,7 @@ public sealed class CallBudgetTests
         await Eventually.HoldsAsync(() => budget.Bytes == LargeBytes, "what was announced is counted");
         greedy.Send(RawHttp2.Call(3, NotesServer.RawPath));
         greedy.Send(Beginning(stream: 3, LargeBytes));
-        new StreamEnds(greedy).Await(1);
+        new StreamEndReader(greedy).Await(1);
         Assert.Equal(1, budget.Refused(CallLimit.ConnectionBytes));
 
         using GrpcChannel channel = server.Channel();
@@ -97,12 +97,12 @@ public sealed class CallBudgetTests
     }
 
     [Fact]
-    public async Task What_a_client_does_not_take_counts_until_it_has_gone()
+    public async Task Unread_responses_count_until_the_client_disconnects()
     {
         CallBudget budget = Budget();
         await using NotesServer server = await StartAsync(budget);
         using Socket slow = Open(server, answerWindow: 0);
-        var ends = new StreamEnds(slow);
+        var ends = new StreamEndReader(slow);
         AskForMuch(slow, stream: 1);
         await Eventually.HoldsAsync(() => budget.Bytes == MuchBytes, "the answer is counted");
         Assert.Equal(1, budget.Calls);
@@ -120,7 +120,7 @@ public sealed class CallBudgetTests
     }
 
     [Fact]
-    public async Task Nothing_is_held_once_all_calls_have_ended_however_they_did()
+    public async Task The_budget_is_released_however_calls_end()
     {
         CallBudget budget = Budget();
         await using NotesServer server = await StartAsync(budget);
@@ -151,14 +151,14 @@ public sealed class CallBudgetTests
     }
 
     [Fact]
-    public void What_is_too_much_all_alone_is_let_through()
+    public void A_single_oversized_call_is_admitted_when_the_budget_is_unused()
     {
         CallBudget budget = Budget(bytes: 10, connectionBytes: 5);
         var connection = new ConnectionLoad();
         Assert.True(budget.TryHold(100, connection));
         Assert.False(budget.TryHold(1, connection));
         Assert.Equal(100, budget.Bytes);
-        budget.LetGo(100, connection);
+        budget.ReleaseBytes(100, connection);
         Assert.True(budget.TryHold(1, connection));
     }
 
@@ -167,7 +167,7 @@ public sealed class CallBudgetTests
         new(new CallLimits(calls, bytes, connectionBytes), Full);
 
     private static Task<NotesServer> StartAsync(CallBudget budget, Func<GrpcMethod, bool>? isFirstInLine = null) =>
-        NotesServer.StartAsync(new GrpcServerOptions { Budget = budget, IsFirstInLine = isFirstInLine });
+        NotesServer.StartAsync(new GrpcServerOptions { Budget = budget, HasPriority = isFirstInLine });
 
     private static Note Large() => new() { Payload = ByteString.CopyFrom(new byte[LargeBytes]) };
 

@@ -38,7 +38,7 @@ public sealed class CallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_may_send_many_messages_for_one_answer()
+    public async Task A_client_streaming_call_is_answered()
     {
         using AsyncClientStreamingCall<Note, Note> call = _client.Sum();
         for (int number = 1; number <= 1000; number++)
@@ -49,7 +49,7 @@ public sealed class CallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_may_send_many_answers_to_one_message()
+    public async Task A_server_streaming_call_delivers_all_responses()
     {
         using AsyncServerStreamingCall<Note> call = _client.Count(new Note { Number = 1000 });
         var numbers = new List<long>();
@@ -61,7 +61,7 @@ public sealed class CallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Both_sides_may_take_turns()
+    public async Task A_duplex_call_alternates_requests_and_responses()
     {
         using AsyncDuplexStreamingCall<Note, Note> call = _client.Talk();
         for (int turn = 0; turn < 100; turn++)
@@ -76,7 +76,7 @@ public sealed class CallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refusal_comes_with_its_code_and_text_in_any_letters()
+    public async Task An_error_keeps_its_code_and_non_ASCII_message()
     {
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () =>
             await _client.EchoAsync(new Note { Text = "refuse", Number = (long)StatusCode.FailedPrecondition }));
@@ -86,7 +86,7 @@ public sealed class CallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_status_that_is_set_stands_in_for_the_answer()
+    public async Task A_status_set_on_the_context_replaces_the_response()
     {
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () =>
             await _client.EchoAsync(new Note { Text = "set status" }));
@@ -95,7 +95,7 @@ public sealed class CallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_fault_tells_the_client_nothing_and_the_server_all()
+    public async Task An_exception_is_hidden_from_the_client_and_reported_on_the_server()
     {
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () =>
             await _client.EchoAsync(new Note { Text = "fault" }));
@@ -106,7 +106,7 @@ public sealed class CallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refusal_after_answers_comes_after_them()
+    public async Task An_error_status_follows_the_responses_already_sent()
     {
         using AsyncServerStreamingCall<Note> call = _client.Count(new Note { Text = "then refuse", Number = 2 });
         Assert.True(await call.ResponseStream.MoveNext());
@@ -154,7 +154,7 @@ public sealed class CallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Compressed_requests_are_understood_and_answered_in_kind()
+    public async Task Compressed_requests_get_compressed_responses()
     {
         var headers = new Metadata { { "grpc-internal-encoding-request", "gzip" } };
         var note = new Note { Payload = ByteString.CopyFrom(new byte[500_000]) };
@@ -184,7 +184,7 @@ public sealed class CallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_method_that_is_not_there_is_named_as_gRPC_for_Go_does()
+    public async Task An_unknown_method_gets_the_same_error_as_in_grpc_go()
     {
         var invoker = _channel.CreateCallInvoker();
         static Method<Note, Note> Method(string service, string name) => new(

@@ -27,7 +27,7 @@ public sealed class CancellationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_that_gives_up_is_noticed_by_the_server()
+    public async Task Client_cancellation_reaches_the_server()
     {
         using var cancelled = new CancellationTokenSource();
         AsyncUnaryCall<Note> call = _client.EchoAsync(
@@ -43,7 +43,7 @@ public sealed class CancellationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Disposing_of_a_stream_gives_it_up()
+    public async Task Disposing_a_stream_cancels_it()
     {
         AsyncDuplexStreamingCall<Note, Note> call = _client.Talk();
         await call.RequestStream.WriteAsync(new Note());
@@ -61,7 +61,7 @@ public sealed class CancellationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_connection_that_ends_gives_up_its_calls()
+    public async Task Closing_a_connection_cancels_its_calls()
     {
         AsyncUnaryCall<Note> call = _client.EchoAsync(new Note { Text = "wait" });
         await _server.Arrived.WaitAsync(Patience);
@@ -84,7 +84,7 @@ public sealed class CancellationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_keeps_the_deadline_of_a_client_that_does_not()
+    public async Task The_server_enforces_a_deadline_that_the_client_ignores()
     {
         using HttpClient http = new();
         HttpRequestMessage request = Wire.Request(_server, "/kv.test.Notes/Echo", new Note { Text = "wait" });
@@ -96,7 +96,7 @@ public sealed class CancellationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_deadline_far_away_arrives_as_it_was_given()
+    public async Task A_distant_deadline_is_propagated_unchanged()
     {
         DateTime inTenMinutes = TimeProvider.System.GetUtcNow().UtcDateTime + TimeSpan.FromMinutes(10);
         Note answer = await _client.EchoAsync(new Note { Text = "deadline" }, deadline: inTenMinutes);
@@ -107,7 +107,7 @@ public sealed class CancellationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_deadline_already_over_needs_no_server()
+    public async Task An_expired_deadline_fails_without_calling_the_server()
     {
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () =>
             await _client.EchoAsync(new Note(), deadline: DateTime.UnixEpoch));
@@ -117,7 +117,7 @@ public sealed class CancellationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_channel_may_throw_what_cancelled_tasks_throw()
+    public async Task A_channel_can_throw_OperationCanceledException()
     {
         using GrpcChannel channel = _server.Channel(new() { ThrowOperationCanceledOnCancellation = true });
         using var cancelled = new CancellationTokenSource();
@@ -131,7 +131,7 @@ public sealed class CancellationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_objects_of_a_cancelled_call_serve_the_next_one()
+    public async Task Pooled_objects_of_a_cancelled_call_are_reusable()
     {
         for (int round = 0; round < 20; round++)
         {

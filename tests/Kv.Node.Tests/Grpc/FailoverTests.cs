@@ -24,7 +24,7 @@ public sealed class FailoverTests
     }
 
     [Fact]
-    public async Task A_server_that_cannot_be_reached_is_passed_over_by_calls_of_every_kind()
+    public async Task Calls_of_every_kind_skip_an_unreachable_server()
     {
         await using NotesServer server = await NotesServer.StartAsync();
         using var channel = GrpcChannel.ForAddresses([Nowhere(), server.Address, Nowhere()]);
@@ -76,7 +76,7 @@ public sealed class FailoverTests
     [InlineData(503, StatusCode.Unavailable)]
     [InlineData(500, StatusCode.Unknown)]
     [InlineData(200, StatusCode.Unknown)]
-    public async Task What_answers_without_speaking_gRPC_gives_a_status_too(int http, StatusCode code)
+    public async Task A_non_gRPC_response_is_mapped_to_a_status(int http, StatusCode code)
     {
         await using var server = new Kv.Grpc.GrpcServer(new Kv.Grpc.GrpcServerOptions
         {
@@ -95,7 +95,7 @@ public sealed class FailoverTests
 
     /// <summary>A stream that ends without a gRPC status must not count as a success.</summary>
     [Fact]
-    public async Task An_answer_without_a_status_is_none()
+    public async Task A_response_without_a_status_fails_the_call()
     {
         await using var server = new Kv.Grpc.GrpcServer(new Kv.Grpc.GrpcServerOptions
         {

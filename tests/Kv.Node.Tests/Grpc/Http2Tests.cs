@@ -35,12 +35,12 @@ public sealed class Http2Tests
             ("content-type", "application/grpc"), ("te", "trailers"));
         socket.Send([.. call, .. RawHttp2.Message(1, [])]);
 
-        new StreamEnds(socket).Await(1);
+        new StreamEndReader(socket).Await(1);
         Assert.Equal(authority, host);
     }
 
     [Fact]
-    public async Task A_request_of_too_many_headers_is_told_so()
+    public async Task A_request_with_too_many_headers_gets_431()
     {
         await using NotesServer server = await NotesServer.StartAsync(new()
         {
@@ -59,7 +59,7 @@ public sealed class Http2Tests
     /// <summary>RFC 9113, 8.1: after an early response, the server resets the stream so that the client stops sending.
     /// </summary>
     [Fact]
-    public async Task A_client_that_is_answered_before_it_has_asked_is_told_to_stop()
+    public async Task A_response_before_the_request_ends_resets_the_stream()
     {
         await using NotesServer server = await NotesServer.StartAsync();
         using Socket socket = RawHttp2.Connect(server.Port);
@@ -75,7 +75,7 @@ public sealed class Http2Tests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_a_client_sent_for_calls_it_gave_up_does_not_count_for_ever(bool isWhole)
+    public async Task Cancelled_calls_return_their_flow_control_window(bool isWhole)
     {
         const int MessageBytes = 10_000;
         const int WindowAtFirst = 65_535; // RFC 9113, 6.9.2
@@ -115,7 +115,7 @@ public sealed class Http2Tests
             .. RawHttp2.Call(1, BlockPath), .. RawHttp2.Message(1, []),
             .. RawHttp2.Call(3, NotesServer.RawPath), .. RawHttp2.Message(3, [1]),
         ]);
-        var ends = new StreamEnds(socket);
+        var ends = new StreamEndReader(socket);
         ends.Await(1);
         socket.Send([.. RawHttp2.Call(5, NotesServer.RawPath), .. RawHttp2.Message(5, [1])]);
         ends.Await(1);
@@ -125,7 +125,7 @@ public sealed class Http2Tests
     }
 
     [Fact]
-    public async Task A_silent_client_is_asked_whether_it_lives_and_kept_only_if_it_answers()
+    public async Task An_idle_client_is_pinged_and_dropped_unless_it_responds()
     {
         await using NotesServer server = await NotesServer.StartAsync(new()
         {
@@ -145,12 +145,12 @@ public sealed class Http2Tests
 
         MustEnd(dead);
         living.Send([.. RawHttp2.Call(1, NotesServer.RawPath), .. RawHttp2.Message(1, [1])]);
-        new StreamEnds(living).Await(1);
+        new StreamEndReader(living).Await(1);
     }
 
     /// <summary>The first read fails synchronously, before the connection is fully set up.</summary>
     [Fact]
-    public async Task A_client_that_has_gone_before_its_connection_begins_leaves_nothing_behind()
+    public async Task A_connection_reset_before_it_starts_ends_cleanly()
     {
         Pipe input = new();
         await input.Writer.CompleteAsync(new ConnectionResetException("reset by peer"));
@@ -195,7 +195,7 @@ public sealed class Http2Tests
         using Socket other = RawHttp2.Connect(server.Port);
         Greet(other);
         other.Send([.. RawHttp2.Call(1, NotesServer.RawPath), .. RawHttp2.Message(1, [1])]);
-        new StreamEnds(other).Await(1);
+        new StreamEndReader(other).Await(1);
     }
 
     private static async Task<GrpcServer> StartAsync(RawUnaryMethod method)

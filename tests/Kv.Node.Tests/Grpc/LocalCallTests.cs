@@ -45,7 +45,7 @@ public sealed class LocalCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Refusals_and_faults_arrive_with_code_and_text()
+    public async Task Errors_and_exceptions_arrive_with_code_and_message()
     {
         RpcException refused = await Assert.ThrowsAsync<RpcException>(
             async () => await _client.EchoAsync(new Note { Text = "refuse", Number = (int)StatusCode.DataLoss }));
@@ -58,7 +58,7 @@ public sealed class LocalCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Many_answers_come_and_then_the_reason_for_the_end()
+    public async Task Streamed_responses_arrive_before_the_final_status()
     {
         using AsyncServerStreamingCall<Note> call = _client.Count(new Note { Number = 20_000, Text = "then refuse" });
         long last = 0;
@@ -73,7 +73,7 @@ public sealed class LocalCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Both_sides_talk_at_once()
+    public async Task A_duplex_call_streams_in_both_directions()
     {
         using AsyncDuplexStreamingCall<Note, Note> call = _client.Talk();
         for (int number = 0; number < 100; number++)
@@ -89,7 +89,7 @@ public sealed class LocalCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_call_that_is_given_up_ends_and_its_method_is_told()
+    public async Task Cancellation_ends_the_call_and_reaches_the_handler()
     {
         using var patience = new CancellationTokenSource();
         var waiting = new Note { Text = "wait" };
@@ -103,7 +103,7 @@ public sealed class LocalCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_reads_no_more_answers_ends_the_call_by_disposing_of_it()
+    public async Task Disposing_a_call_cancels_its_handler()
     {
         AsyncDuplexStreamingCall<Note, Note> call = _client.Talk();
         await call.RequestStream.WriteAsync(new Note());

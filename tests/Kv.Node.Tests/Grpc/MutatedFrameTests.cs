@@ -63,7 +63,7 @@ public sealed class MutatedFrameTests
                 socket.Send(RawHttp2.Opening(WindowBytes));
                 foreach (byte[] frame in calls)
                     socket.Send(frame);
-                new StreamEnds(socket).Await(CallsPerConnection);
+                new StreamEndReader(socket).Await(CallsPerConnection);
             }
 
             foreach (byte[] frame in last)

@@ -27,7 +27,7 @@ public sealed class RawUnaryTests : IAsyncLifetime
     [InlineData(4092)]
     [InlineData(100_000)]
     [InlineData(2_000_000)] // exceeds the stream's flow-control window
-    public async Task Bytes_come_back_as_they_went(int length)
+    public async Task A_payload_is_echoed_unchanged(int length)
     {
         byte[] payload = new byte[length];
         new Random(length).NextBytes(payload);
@@ -41,7 +41,7 @@ public sealed class RawUnaryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_answer_may_come_later()
+    public async Task A_handler_may_respond_asynchronously()
     {
         (byte[] body, Status status) = await CallAsync([RawEcho.Later, 2, 3]);
 
@@ -50,7 +50,7 @@ public sealed class RawUnaryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refusal_has_no_body()
+    public async Task An_error_response_has_no_body()
     {
         (byte[] body, Status status) = await CallAsync([RawEcho.Refuse]);
 
@@ -59,7 +59,7 @@ public sealed class RawUnaryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refusal_after_much_was_written_still_ends_the_call_well()
+    public async Task An_error_after_a_large_write_still_delivers_its_status()
     {
         (byte[] body, Status status) = await CallAsync([RawEcho.RefuseLate]);
 
@@ -78,7 +78,7 @@ public sealed class RawUnaryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_answer_that_breaks_its_promise_is_reset()
+    public async Task A_response_that_violates_its_declared_length_is_reset()
     {
         await Assert.ThrowsAnyAsync<HttpRequestException>(() => CallAsync([RawEcho.BreakPromise]));
 

@@ -45,7 +45,7 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task A_plain_response_may_be_a_stream_and_a_fault_ends_it_visibly()
+    public async Task A_plain_HTTP_response_can_stream_and_an_exception_aborts_it()
     {
         var seen = new TaskCompletionSource();
         await using NotesServer server = await NotesServer.StartAsync(new() { PlainHttp = AnswerAsync });
@@ -75,7 +75,7 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task A_server_without_plain_HTTP_has_nothing_there()
+    public async Task A_server_without_a_plain_HTTP_handler_returns_404()
     {
         await using NotesServer server = await NotesServer.StartAsync();
         using HttpClient http = new();
@@ -84,7 +84,7 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task A_first_byte_at_a_time_is_enough_to_tell_the_protocol()
+    public async Task The_protocol_is_detected_when_bytes_arrive_one_at_a_time()
     {
         await using NotesServer server = await NotesServer.StartAsync(new GrpcServerOptions
         {
@@ -156,7 +156,7 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task A_stop_lets_calls_end_and_turns_new_ones_away()
+    public async Task Stop_drains_running_calls_and_rejects_new_ones()
     {
         await using NotesServer server = await NotesServer.StartAsync();
         using GrpcChannel channel = server.Channel();
@@ -180,7 +180,7 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task A_stop_waits_no_longer_than_its_grace()
+    public async Task Stop_waits_no_longer_than_the_grace_period()
     {
         await using NotesServer server = await NotesServer.StartAsync();
         using GrpcChannel channel = server.Channel();
@@ -230,14 +230,14 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public void A_method_added_twice_is_a_mistake_but_a_raw_one_may_stand_in()
+    public void A_duplicate_method_throws_but_a_raw_handler_may_override()
     {
         var server = new GrpcServer(new GrpcServerOptions());
         server.AddUnary("/kv.test.Notes/Echo", RawEcho.AnswerAsync);
-        server.Add(Notes.BindService(new NothingNotes()));
+        server.Add(Notes.BindService(new UnimplementedNotes()));
 
         Assert.Equal(4, server.Methods.Count);
-        Assert.Throws<ArgumentException>(() => server.Add(Notes.BindService(new NothingNotes())));
+        Assert.Throws<ArgumentException>(() => server.Add(Notes.BindService(new UnimplementedNotes())));
         Assert.Throws<ArgumentException>(() => server.AddUnary("Echo", RawEcho.AnswerAsync));
     }
 

@@ -54,7 +54,7 @@ public sealed class SlowReaderTests
 
     /// <summary>Messages written with a buffer hint are held back, but only up to a size limit.</summary>
     [Fact]
-    public async Task Hinted_messages_leave_when_enough_of_them_have_gathered()
+    public async Task Messages_with_BufferHint_are_flushed_when_enough_accumulate()
     {
         const int Messages = 20_000; // two or three bytes each
         await using NotesServer server = await NotesServer.StartAsync();

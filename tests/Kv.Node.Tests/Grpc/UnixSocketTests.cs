@@ -19,7 +19,7 @@ public sealed class UnixSocketTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task It_is_served_and_gone_afterwards()
+    public async Task The_socket_is_served_and_deleted_on_dispose()
     {
         await using (var server = new GrpcServer(Welcomes))
         {
@@ -31,7 +31,7 @@ public sealed class UnixSocketTests : IDisposable
     }
 
     [Fact]
-    public async Task One_that_was_left_behind_is_replaced()
+    public async Task A_stale_socket_file_is_replaced()
     {
         // Simulate the stale socket file of a killed process. The file is renamed so that disposing the socket does not
         // delete it.
@@ -48,7 +48,7 @@ public sealed class UnixSocketTests : IDisposable
     }
 
     [Fact]
-    public async Task One_that_is_in_use_and_what_is_no_socket_are_left_alone()
+    public async Task A_socket_in_use_or_a_regular_file_is_not_replaced()
     {
         await using var server = new GrpcServer(Welcomes);
         await server.StartAsync([new UnixDomainSocketEndPoint(SocketPath)]);

@@ -21,7 +21,7 @@ public sealed class WaitingCallsTests
     private int _refused;
 
     [Fact]
-    public async Task They_are_answered_with_their_own_requests_once_it_is_there()
+    public async Task Suspended_calls_resume_with_their_own_requests()
     {
         const int Sockets = 3;
         const int CallsEach = 20;
@@ -36,7 +36,7 @@ public sealed class WaitingCallsTests
         _waiting.Resume();
         foreach (Socket socket in sockets)
         {
-            new StreamEnds(socket).Await(CallsEach);
+            new StreamEndReader(socket).Await(CallsEach);
             socket.Dispose();
         }
 
@@ -45,19 +45,19 @@ public sealed class WaitingCallsTests
     }
 
     [Fact]
-    public async Task Who_comes_when_it_is_there_has_to_see_to_it()
+    public async Task A_call_that_arrives_after_resume_is_not_suspended()
     {
         await using GrpcServer server = await StartAsync();
         _waiting.Resume();
         using Socket socket = Open(server);
         Call(socket, stream: 1, 7);
 
-        new StreamEnds(socket).Await(1);
+        new StreamEndReader(socket).Await(1);
         Assert.Equal((0, 1), (_waited, _refused));
     }
 
     [Fact]
-    public async Task One_whose_client_has_gone_meanwhile_harms_nobody()
+    public async Task A_cancelled_suspended_call_does_not_affect_others()
     {
         await using GrpcServer server = await StartAsync();
         using Socket other = Open(server);
@@ -71,13 +71,13 @@ public sealed class WaitingCallsTests
         }
 
         _waiting.Resume();
-        new StreamEnds(other).Await(1);
+        new StreamEndReader(other).Await(1);
     }
 
     /// <summary>A call that is already running asynchronously cannot be parked, so its handler must await instead.
     /// </summary>
     [Fact]
-    public async Task A_call_that_somebody_awaits_cannot_wait_there()
+    public async Task An_awaited_call_cannot_be_suspended()
     {
         var held = new TaskCompletionSource();
         await using GrpcServer server = await StartAsync(new GrpcServerOptions { Hold = _ => held.Task });
@@ -85,7 +85,7 @@ public sealed class WaitingCallsTests
         Call(socket, stream: 1, 1);
         held.SetResult();
 
-        new StreamEnds(socket).Await(1);
+        new StreamEndReader(socket).Await(1);
         Assert.Equal((0, 1), (_waited, _refused));
     }
 

@@ -22,7 +22,7 @@ public sealed class WireTextTests
     [InlineData("%", "%")]
     [InlineData("%4", "%4")]
     [InlineData("%zz%41", "%zzA")]
-    public void What_is_not_an_encoding_is_taken_as_it_stands(string encoded, string text) =>
+    public void Invalid_percent_encoding_is_left_unchanged(string encoded, string text) =>
         Assert.Equal(text, StatusText.Decode(encoded));
 
     [Theory]
@@ -56,7 +56,7 @@ public sealed class WireTextTests
     [InlineData("1.5S")]
     [InlineData(" 1S")]
     [InlineData("123456789S")]
-    public void What_is_no_timeout_is_refused(string text) => Assert.False(TimeoutText.TryParse(text, out _));
+    public void An_invalid_timeout_is_rejected(string text) => Assert.False(TimeoutText.TryParse(text, out _));
 
     [Theory]
     [InlineData(-1, "0n")]
@@ -68,7 +68,7 @@ public sealed class WireTextTests
         Assert.Equal(text, TimeoutText.Format(TimeSpan.FromTicks(ticks)));
 
     [Fact]
-    public void Bytes_in_a_header_may_be_padded_or_not_and_several()
+    public void Binary_headers_allow_optional_padding_and_multiple_values()
     {
         var metadata = new Metadata();
         MetadataText.Add(metadata, "a-bin", "AQ,AQI=, AQID");

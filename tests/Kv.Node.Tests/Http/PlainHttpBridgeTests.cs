@@ -11,7 +11,7 @@ public sealed class PlainHttpBridgeTests
     [Theory]
     [InlineData("GET", "body")]
     [InlineData("HEAD", "")]
-    public async Task A_request_becomes_an_answer(string method, string body)
+    public async Task The_bridge_passes_on_the_request_and_the_response(string method, string body)
     {
         string seen = "";
         PlainHttpMethod served = PlainHttpBridge.ToMethod((request, _) =>
@@ -19,7 +19,7 @@ public sealed class PlainHttpBridgeTests
             seen = string.Join(
                 '|', request.Method, request.Path, request.Query("exclude"), request.Query("verbose").Count,
                 request.Header("Host"), request.Header("Origin"));
-            return ValueTask.FromResult(PlainAnswer.Of(503, PlainAnswer.Text, "body").With("Allow", "GET"));
+            return ValueTask.FromResult(PlainResponse.Of(503, PlainResponse.Text, "body").With("Allow", "GET"));
         });
         await using var server = new GrpcServer(new GrpcServerOptions { PlainHttp = served });
         await server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)], TestContext.Current.CancellationToken);
@@ -31,7 +31,7 @@ public sealed class PlainHttpBridgeTests
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);
         Assert.Equal("GET", response.Content.Headers.Allow.Single());
-        Assert.Equal(PlainAnswer.Text, response.Content.Headers.ContentType!.ToString());
+        Assert.Equal(PlainResponse.Text, response.Content.Headers.ContentType!.ToString());
         Assert.Equal(4, response.Content.Headers.ContentLength);
         byte[] bytes = await response.Content.ReadAsByteArrayAsync(TestContext.Current.CancellationToken);
         Assert.Equal(body, Encoding.UTF8.GetString(bytes));

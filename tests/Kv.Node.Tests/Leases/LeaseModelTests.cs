@@ -14,13 +14,13 @@ public sealed class LeaseModelTests
     /// spare capacity, never early. It is reported again only if its revocation is overdue.</summary>
     [Theory]
     [Seeds(20)]
-    public void Leases_end_when_a_naive_list_says_so(int seed)
+    public void Lease_expiry_matches_a_naive_model(int seed)
     {
         using var disk = new BackendOnDisk();
         var random = new Random(seed);
         var time = new ManualTime();
-        var book = new LeaseBook(disk.Backend, ttlMin: 2);
-        var clock = new LeaseClock(book, time, new LeaseClockOptions { RevokeRetry = Retry });
+        var book = new LeaseStore(disk.Backend, ttlMin: 2);
+        var clock = new LeaseExpiryTracker(book, time, new LeaseExpiryOptions { RevokeRetry = Retry });
         var model = new Dictionary<long, Modelled>();
         clock.Promote(Term, TimeSpan.Zero);
         for (int step = 0; step < 500; step++)
@@ -53,14 +53,14 @@ public sealed class LeaseModelTests
     /// <summary>Some threads renew leases while another collects expired ones. After a successful renewal, a lease must
     /// not expire before its TTL.</summary>
     [Fact]
-    public async Task A_lease_is_kept_alive_or_ends_but_not_both()
+    public async Task A_lease_is_either_renewed_or_expired_in_a_race()
     {
         const long Leases = 200;
         const int Rounds = 3000;
         using var disk = new BackendOnDisk();
         var time = new ManualTime();
-        var book = new LeaseBook(disk.Backend, ttlMin: 1);
-        var clock = new LeaseClock(book, time, new LeaseClockOptions());
+        var book = new LeaseStore(disk.Backend, ttlMin: 1);
+        var clock = new LeaseExpiryTracker(book, time, new LeaseExpiryOptions());
         clock.Promote(Term, TimeSpan.Zero);
         for (long id = 1; id <= Leases; id++)
             book.Grant(id, 1, out _);
@@ -98,11 +98,11 @@ public sealed class LeaseModelTests
     }
 
     [Fact]
-    public void Keeping_a_lease_alive_makes_no_garbage()
+    public void Renewing_a_lease_does_not_allocate()
     {
         using var disk = new BackendOnDisk();
-        var book = new LeaseBook(disk.Backend, ttlMin: 2);
-        var clock = new LeaseClock(book, new ManualTime(), new LeaseClockOptions());
+        var book = new LeaseStore(disk.Backend, ttlMin: 2);
+        var clock = new LeaseExpiryTracker(book, new ManualTime(), new LeaseExpiryOptions());
         clock.Promote(Term, TimeSpan.Zero);
         book.Grant(1, 10, out _);
         clock.Renew(1, Term, out _);
@@ -115,11 +115,11 @@ public sealed class LeaseModelTests
 
     /// <summary>Leases that are revoked long before they expire must not leak memory.</summary>
     [Fact]
-    public void Revoked_leases_do_not_gather()
+    public void Revoked_leases_do_not_accumulate()
     {
         using var disk = new BackendOnDisk();
-        var book = new LeaseBook(disk.Backend, ttlMin: 2);
-        var clock = new LeaseClock(book, new ManualTime(), new LeaseClockOptions());
+        var book = new LeaseStore(disk.Backend, ttlMin: 2);
+        var clock = new LeaseExpiryTracker(book, new ManualTime(), new LeaseExpiryOptions());
         clock.Promote(Term, TimeSpan.Zero);
         var expired = new List<long>();
         for (long id = 1; id <= 20_000; id++)
@@ -142,7 +142,7 @@ public sealed class LeaseModelTests
             lease!.Ends = now + TimeSpan.FromSeconds(lease.Ttl);
     }
 
-    private static void CheckPass(LeaseClock clock, Dictionary<long, Modelled> model, TimeSpan now)
+    private static void CheckPass(LeaseExpiryTracker clock, Dictionary<long, Modelled> model, TimeSpan now)
     {
         var expired = new List<long>();
         clock.TakeExpired(expired);

@@ -9,20 +9,21 @@ public sealed class LeaseTranscripts : IDisposable
 {
     private readonly BackendOnDisk _disk = new();
     private readonly ManualTime _time = new();
-    private readonly LeaseBook _book;
-    private readonly LeaseClock _clock;
+    private readonly LeaseStore _book;
+    private readonly LeaseExpiryTracker _clock;
 
     public LeaseTranscripts()
     {
-        _book = new LeaseBook(_disk.Backend, ttlMin: 2);
-        _clock = new LeaseClock(_book, _time, new LeaseClockOptions { ExpiredMax = 3, ExpiriesPerSecondMax = 2 });
+        _book = new LeaseStore(_disk.Backend, ttlMin: 2);
+        _clock =
+            new LeaseExpiryTracker(_book, _time, new LeaseExpiryOptions { ExpiredMax = 3, ExpiriesPerSecondMax = 2 });
     }
 
     public static TheoryData<string> Files => [.. Transcript.FilesIn("transcripts")];
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void Plays_as_written(string path) => Transcript.Check(path, Answer);
+    public void Output_matches_the_transcript(string path) => Transcript.Check(path, Answer);
 
     public void Dispose() => _disk.Dispose();
 
@@ -51,7 +52,7 @@ public sealed class LeaseTranscripts : IDisposable
             case "look":
                 return Look();
             case "life":
-                return _clock.TryGetLife(Id(command), out LeaseLife life)
+                return _clock.TryGetLifetime(Id(command), out LeaseLifetime life)
                     ? $"{life.RemainingTtl} of {life.GrantedTtl} s\n"
                     : "none\n";
             case "list":

@@ -11,7 +11,7 @@ public sealed class LineFormatTests
     private static readonly string[] Urls = ["http://a:1", "http://b:2"];
 
     [Fact]
-    public void Json_lines_are_as_etcds()
+    public void Json_lines_match_the_etcd_format()
     {
         LogEvent happened = Event(
             ("localMemberId", "8e9e05c52164694d"), ("index", 5UL), ("isLearner", false),
@@ -62,7 +62,7 @@ public sealed class LineFormatTests
             $$"""{"level":"{{name}}",""", Encoding.UTF8.GetString(LineFormat.ToJson(Event() with { Level = level })));
 
     [Fact]
-    public void An_exception_is_the_error_and_only_a_bad_one_has_its_stack()
+    public void An_exception_fills_the_error_field_and_warnings_omit_its_stack_trace()
     {
         LogEvent warning = Event() with { Level = LogLevel.Warning, Exception = new IOException("disk full") };
         LogEvent error = warning with { Level = LogLevel.Error };

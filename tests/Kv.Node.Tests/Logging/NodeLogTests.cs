@@ -26,7 +26,7 @@ public sealed class NodeLogTests
     }
 
     [Fact]
-    public void What_is_below_the_level_is_left_out()
+    public void Events_below_the_log_level_are_dropped()
     {
         string[] lines = LinesOf(LogLevel.Warning, logs =>
         {
@@ -39,7 +39,7 @@ public sealed class NodeLogTests
     }
 
     [Fact]
-    public void The_framework_is_heard_only_when_it_warns()
+    public void Framework_logs_below_warning_are_dropped()
     {
         string[] lines = LinesOf(LogLevel.Information, logs =>
         {
@@ -52,7 +52,7 @@ public sealed class NodeLogTests
     }
 
     [Fact]
-    public void Notices_of_the_configuration_become_lines()
+    public void Configuration_notices_are_logged()
     {
         string[] lines = LinesOf(LogLevel.Information, logs =>
             Notices.WriteTo(logs.CreateLogger("config"), [new(LogLevel.Warning, "unknown", "key", "value")]));
@@ -91,7 +91,7 @@ public sealed class NodeLogTests
 
     /// <summary>The output blocks on its first write until the test releases it.</summary>
     [Fact]
-    public void A_stuck_output_costs_lines_but_never_waits_and_warnings_last_longest()
+    public void A_blocked_output_drops_lines_without_blocking_and_drops_warnings_last()
     {
         const int Count = 20_000;
         using var stuck = new StuckStream();

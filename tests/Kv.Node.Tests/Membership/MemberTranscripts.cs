@@ -10,15 +10,15 @@ namespace Kv.Node.Tests.Membership;
 public sealed class MemberTranscripts : IDisposable
 {
     private readonly BackendOnDisk _disk = new();
-    private readonly MemberBook _book;
+    private readonly MembershipStore _book;
 
-    public MemberTranscripts() => _book = new MemberBook(_disk.Backend);
+    public MemberTranscripts() => _book = new MembershipStore(_disk.Backend);
 
     public static TheoryData<string> Files => [.. Transcript.FilesIn("transcripts")];
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void Plays_as_written(string path) => Transcript.Check(path, Answer);
+    public void Output_matches_the_transcript(string path) => Transcript.Check(path, Answer);
 
     public void Dispose() => _disk.Dispose();
 

@@ -13,7 +13,7 @@ public sealed class VersionGuardTests
     [InlineData("3.5.30", "3.6.0", "3.5.0", false)]
     [InlineData("3.4.30", "3.6.0", "3.5.0", true)]
     [InlineData("3.7.1-rc.0", "3.7.0", null, false)]
-    public void A_member_must_not_be_older_than_the_cluster_unless_that_goes_down_to_it(
+    public void A_member_older_than_the_cluster_is_allowed_only_during_a_downgrade(
         string own, string cluster, string? downgrade, bool isTooOld) =>
         Assert.Equal(isTooOld, VersionGuard.IsTooOld(own, cluster, downgrade));
 

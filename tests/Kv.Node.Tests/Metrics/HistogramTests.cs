@@ -31,7 +31,7 @@ public sealed class HistogramTests
     }
 
     [Fact]
-    public void Bounds_double()
+    public void Bucket_bounds_double()
     {
         Assert.Equal([0.001, 0.002, 0.004], Make(new(0.001, 3)).Bounds);
         Assert.Equal(8.192, Make(new(0.001, 14)).Bounds[^1]);
@@ -42,7 +42,7 @@ public sealed class HistogramTests
     [InlineData(-1)]
     [InlineData(double.NegativeInfinity)]
     [InlineData(double.NaN)]
-    public void What_is_no_size_falls_into_the_first_bucket(double value)
+    public void Zero_negative_and_NaN_values_fall_into_the_first_bucket(double value)
     {
         Histogram histogram = Make(new(1, 3));
         histogram.Observe(value);
@@ -51,7 +51,7 @@ public sealed class HistogramTests
     }
 
     [Fact]
-    public void What_exceeds_all_bounds_is_counted_above_them()
+    public void A_value_above_all_bounds_is_counted_only_in_the_total()
     {
         Histogram histogram = Make(new(1, 2));
         histogram.Observe(2.0000001);
@@ -62,7 +62,7 @@ public sealed class HistogramTests
     }
 
     [Fact]
-    public void Nothing_is_lost_between_threads()
+    public void Concurrent_updates_are_not_lost()
     {
         const int Threads = 4;
         const int Rounds = 20_000;

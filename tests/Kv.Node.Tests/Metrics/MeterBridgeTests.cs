@@ -52,7 +52,7 @@ public sealed class MeterBridgeTests
     }
 
     [Fact]
-    public void Nobody_is_told_of_observations_before_or_after_the_export()
+    public void Only_observations_made_while_exporting_are_exported()
     {
         using var metrics = new NodeMetrics(() => []);
         metrics.Disk.WalSync.Observe(0.0015);

@@ -38,7 +38,7 @@ public sealed class NodeMetricsTests
 
     [Theory]
     [MemberData(nameof(Etcd))]
-    public void A_family_is_as_etcds(string name, string kind, string labels, string buckets)
+    public void A_metric_family_matches_that_of_etcd(string name, string kind, string labels, string buckets)
     {
         using var metrics = new NodeMetrics(() => []);
         MakeEverySeries(metrics);
@@ -89,7 +89,7 @@ public sealed class NodeMetricsTests
     }
 
     [Fact]
-    public void A_version_takes_the_place_of_the_one_before()
+    public void A_new_cluster_version_replaces_the_previous_series()
     {
         using var metrics = new NodeMetrics(() => []);
         metrics.Server.SetClusterVersion("3.6");
@@ -102,7 +102,7 @@ public sealed class NodeMetricsTests
 
     /// <summary>Clients can report any version string, which must not let them consume unbounded memory.</summary>
     [Fact]
-    public void Clients_cannot_make_series_without_end()
+    public void Clients_cannot_create_unbounded_series()
     {
         using var metrics = new NodeMetrics(() => []);
         for (int version = 0; version < 1000; version++)
@@ -116,7 +116,7 @@ public sealed class NodeMetricsTests
     }
 
     [Fact]
-    public void The_process_is_seen()
+    public void Process_metrics_are_exposed()
     {
         using var metrics = new NodeMetrics(() => []);
         string text = Encoding.UTF8.GetString(PrometheusText.Write(metrics.Registry).Span);

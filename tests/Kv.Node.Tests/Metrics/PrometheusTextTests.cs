@@ -6,7 +6,7 @@ namespace Kv.Node.Tests.Metrics;
 public sealed class PrometheusTextTests
 {
     [Fact]
-    public void Is_what_Prometheus_reads()
+    public void Output_is_in_the_Prometheus_text_format()
     {
         var registry = new MetricRegistry();
         registry.Gauge("b_bytes", "Bytes.").Set(2_000_000);
@@ -46,7 +46,7 @@ public sealed class PrometheusTextTests
     }
 
     [Fact]
-    public void What_is_counted_elsewhere_is_read_when_asked_for()
+    public void Callback_metrics_are_read_at_scrape_time()
     {
         var registry = new MetricRegistry();
         long elsewhere = 5;
@@ -61,7 +61,7 @@ public sealed class PrometheusTextTests
     }
 
     [Fact]
-    public void A_name_is_given_once() =>
+    public void A_duplicate_metric_name_throws() =>
         Assert.Throws<ArgumentException>(() =>
         {
             var registry = new MetricRegistry();

@@ -9,7 +9,7 @@ public sealed class ApplyObserverTests
     private static readonly TimeSpan Never = TimeSpan.FromDays(1);
 
     [Fact]
-    public void Each_entry_is_timed_by_what_it_asks_and_what_came_of_it()
+    public void Apply_duration_is_recorded_by_operation_and_result()
     {
         using var store = new ObservedStore(Never);
         store.Apply(Put("k", "v"));
@@ -38,7 +38,7 @@ public sealed class ApplyObserverTests
     }
 
     [Fact]
-    public void Leases_are_counted_with_the_times_they_were_granted()
+    public void Leases_are_counted_with_their_granted_TTLs()
     {
         using var store = new ObservedStore(Never);
         store.Apply(Grant(7, ttl: 60));
@@ -55,7 +55,7 @@ public sealed class ApplyObserverTests
     }
 
     [Fact]
-    public void An_alarm_is_told_when_it_is_raised_and_when_it_ends()
+    public void An_alarm_is_logged_when_raised_and_when_cleared()
     {
         using var store = new ObservedStore(Never);
         store.Apply(Alarm(AlarmRequest.Types.AlarmAction.Activate));
@@ -71,7 +71,7 @@ public sealed class ApplyObserverTests
     }
 
     [Fact]
-    public void An_alarm_that_was_raised_before_the_start_is_shown_but_no_news()
+    public void An_alarm_from_before_startup_is_in_the_metrics_but_not_logged()
     {
         using var store = new ObservedStore(Never, AlarmType.Corrupt);
 
@@ -81,7 +81,7 @@ public sealed class ApplyObserverTests
     }
 
     [Fact]
-    public void The_version_of_the_cluster_is_followed()
+    public void Cluster_version_changes_update_the_log_and_metrics()
     {
         using var store = new ObservedStore(Never);
         store.Apply(Version("3.5.0"));
@@ -99,7 +99,7 @@ public sealed class ApplyObserverTests
     }
 
     [Fact]
-    public void A_slow_entry_is_told_without_its_keys_and_values()
+    public void A_slow_apply_is_logged_without_keys_or_values()
     {
         using var store = new ObservedStore(slow: TimeSpan.FromTicks(-1));
         store.Apply(Put("secret-key", "secret-value"));

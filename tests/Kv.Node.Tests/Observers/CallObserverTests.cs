@@ -17,14 +17,14 @@ public sealed class CallObserverTests : IDisposable
     private const string Version = "client-api-version";
 
     private readonly NodeMetrics _metrics = new(() => [], isExtensive: true);
-    private readonly HeardLog _log = new();
+    private readonly RecordingLogger _log = new();
 
     private string Page => Encoding.UTF8.GetString(PrometheusText.Write(_metrics.Registry).Span);
 
     public void Dispose() => _metrics.Dispose();
 
     [Fact]
-    public async Task Calls_are_counted_by_the_version_that_their_client_says_it_has()
+    public async Task Calls_are_counted_by_client_API_version()
     {
         await using NotesServer server = await StartAsync(slow: TimeSpan.FromDays(1));
         using GrpcChannel channel = server.Channel();
@@ -49,7 +49,7 @@ public sealed class CallObserverTests : IDisposable
     }
 
     [Fact]
-    public async Task A_version_that_is_no_text_is_refused()
+    public async Task A_client_API_version_that_is_not_UTF8_is_rejected()
     {
         await using NotesServer server = await StartAsync(slow: TimeSpan.FromDays(1));
         using var http = new HttpClient(new SocketsHttpHandler
@@ -69,7 +69,7 @@ public sealed class CallObserverTests : IDisposable
     }
 
     [Fact]
-    public async Task Who_wants_a_leader_is_turned_away_without_one()
+    public async Task A_call_that_requires_a_leader_is_rejected_without_one()
     {
         await using NotesServer server = await StartAsync(slow: TimeSpan.FromDays(1));
         using GrpcChannel channel = server.Channel();
@@ -84,7 +84,7 @@ public sealed class CallObserverTests : IDisposable
     }
 
     [Fact]
-    public async Task A_slow_call_is_told_with_its_sizes_and_where_it_came_from()
+    public async Task A_slow_call_is_logged_with_its_sizes_and_remote_address()
     {
         await using NotesServer server = await StartAsync(slow: TimeSpan.Zero);
         using GrpcChannel channel = server.Channel();
@@ -121,7 +121,7 @@ public sealed class CallObserverTests : IDisposable
             Observer = new CallObserver(
                 _metrics.Requests,
                 view,
-                new LeaderStreams(view, TimeProvider.System, TimeSpan.FromDays(1)),
+                new RequireLeaderStreams(view, TimeProvider.System, TimeSpan.FromDays(1)),
                 slow,
                 _metrics.Handling,
                 TimeProvider.System,

@@ -14,16 +14,16 @@ namespace Kv.Node.Tests.Observers;
 public sealed class DiskObserverTests : IDisposable
 {
     private readonly NodeMetrics _metrics = new(() => []);
-    private readonly HeardLog _log = new();
+    private readonly RecordingLogger _log = new();
 
     public void Dispose() => _metrics.Dispose();
 
     [Fact]
-    public void A_commit_is_timed_in_its_parts_and_shortening_the_file_is_none()
+    public void Commit_phases_are_timed_and_shrinking_the_file_is_not_counted()
     {
         DiskMetrics metrics = _metrics.Disk;
         var lane = new ManualLane();
-        using var backend = Backend.Open(StoreWorld.MakeDisk(1), StoreWorld.Path, new BackendOptions
+        using var backend = Backend.Open(StoreHarness.MakeDisk(1), StoreHarness.Path, new BackendOptions
         {
             CommitLane = lane,
             Pages = new PageFileOptions { GrowBytes = 1 << 16, ReservedBytes = 1 << 26, Observer = Commits() },
@@ -52,7 +52,7 @@ public sealed class DiskObserverTests : IDisposable
     public void Writes_and_syncs_of_the_log_are_timed()
     {
         DiskMetrics metrics = _metrics.Disk;
-        SimulatedDisk disk = StoreWorld.MakeDisk(1);
+        SimulatedDisk disk = StoreHarness.MakeDisk(1);
         var options = new LogOptions(SegmentBytes: 64 * 1024, new LogObserver(metrics, _log));
         using var writer = LogWriter.Create(disk, "/data/wal", new LogMetadata(1, 2), options);
         (long writes, long syncs) = (metrics.WalWrite.Read().Count, metrics.WalSync.Read().Count);
@@ -67,13 +67,13 @@ public sealed class DiskObserverTests : IDisposable
     }
 
     [Fact]
-    public void Saving_a_snapshot_marker_is_timed_and_the_log_is_told()
+    public void Saving_a_snapshot_marker_is_timed_and_logged()
     {
         DiskMetrics metrics = _metrics.Disk;
-        var observer = new CheckpointObserver(new Observation(_metrics, _log), memberId: 0xA1, entriesMax: 10);
+        var observer = new CheckpointObserver(new NodeDiagnostics(_metrics, _log), memberId: 0xA1, entriesMax: 10);
         var snap = new SnapFile(12, Term: 2, new LogConfState([1], [], [], [], AutoLeave: false), "{}"u8.ToArray());
         observer.OnTriggered(applied: 12, lastSnapshot: 2);
-        SnapDirectory.Save(StoreWorld.MakeDisk(1), "/data", snap, observer);
+        SnapDirectory.Save(StoreHarness.MakeDisk(1), "/data", snap, observer);
         observer.OnRecorded(12);
         observer.OnPurged("/data", 3);
 

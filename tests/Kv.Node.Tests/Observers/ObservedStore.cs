@@ -25,7 +25,7 @@ internal sealed class ObservedStore : IDisposable
     public ObservedStore(TimeSpan slow, params AlarmType[] alarms)
     {
         var lane = new Kv.Node.Tests.Store.ManualLane();
-        _store = WholeStore.Open(_disk.Backend, lane, new NoTokens(), ttlMin: 2);
+        _store = TestStoreFactory.Open(_disk.Backend, lane, new NoTokens(), ttlMin: 2);
         foreach (AlarmType alarm in alarms)
             _store.Alarms.Activate(MemberId, alarm);
         _applier = new Applier(_store, clusterId: 7, MemberId);
@@ -34,7 +34,7 @@ internal sealed class ObservedStore : IDisposable
 
     public NodeMetrics Metrics { get; } = new(() => []);
 
-    public HeardLog Log { get; } = new();
+    public RecordingLogger Log { get; } = new();
 
     /// <summary>The text of the metrics page.</summary>
     public string Page => Encoding.UTF8.GetString(PrometheusText.Write(Metrics.Registry).Span);

@@ -38,7 +38,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void Buckets_in_buckets_move_too()
+    public void Nested_buckets_are_moved_too()
     {
         using var disk = new SimulatedDisk(new Random(1));
         var file = PageFile.Open(disk, TestFiles.Path, Options);
@@ -75,7 +75,7 @@ public sealed class CompactionTests
     /// <summary>Between compaction steps, the test writes data and opens and closes readers.</summary>
     [Theory]
     [Seeds(6)]
-    public void Readers_and_writers_go_on_in_between(int seed)
+    public void Reads_and_writes_continue_during_compaction(int seed)
     {
         var random = new Random(seed);
         using var disk = new SimulatedDisk(random);
@@ -113,7 +113,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void An_old_reader_keeps_the_end_of_the_file()
+    public void An_old_reader_delays_truncation()
     {
         using var disk = new SimulatedDisk(new Random(1));
         using var file = PageFile.Open(disk, TestFiles.Path, Options);
@@ -138,7 +138,7 @@ public sealed class CompactionTests
     /// <summary>A snapshot includes all pages that existed when it began, even free pages at the end of the file.
     /// </summary>
     [Fact]
-    public void A_snapshot_under_way_keeps_the_file_long()
+    public void A_running_snapshot_delays_truncation()
     {
         using var disk = new SimulatedDisk(new Random(1));
         using var file = PageFile.Open(disk, TestFiles.Path, Options);

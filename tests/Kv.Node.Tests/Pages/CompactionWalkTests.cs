@@ -35,7 +35,7 @@ public sealed class CompactionWalkTests
 
         ulong end = file.Current.Meta.HighWater;
         var zone = CompactionZone.Stretch(new PageId(2), new PageId(end));
-        file.Pool.Free.Bar(zone.From, zone.To);
+        file.Pool.Free.ExcludeRange(zone.From, zone.To);
         for (List<byte[]>? resume = []; resume is not null;)
         {
             using var transaction = file.BeginCompaction();

@@ -72,7 +72,7 @@ public sealed class DamageTests
     }
 
     [Fact]
-    public void A_circle_is_not_followed_for_ever()
+    public void A_page_cycle_is_reported_as_corruption()
     {
         using var disk = new SimulatedDisk(new Random(1));
         Fill(disk);
@@ -93,7 +93,7 @@ public sealed class DamageTests
     /// <summary>Corrupts random bytes, mostly in headers, and then runs every operation.</summary>
     [Theory]
     [Seeds(60)]
-    public void Damage_is_found_or_not_met(int seed)
+    public void Random_damage_causes_no_error_other_than_corruption(int seed)
     {
         var random = new Random(seed);
         using var disk = new SimulatedDisk(new Random(1));

@@ -79,7 +79,7 @@ public sealed class EtcdFileTests
     [InlineData("3.7.1-damaged-db-meta-both", "db", "neither meta page is valid")]
     [InlineData("3.7.1-damaged-db-truncated", "page 1", "the file is truncated")]
     [InlineData("3.5.30-damaged-db-truncated", "page 0", "the file is truncated")]
-    public void Says_what_is_damaged(string name, string place, string finding)
+    public void Opening_a_damaged_file_reports_the_damage(string name, string place, string finding)
     {
         using var directory = Fixture.Unpack(name);
         var thrown = Assert.Throws<CorruptDataException>(
@@ -107,7 +107,7 @@ public sealed class EtcdFileTests
     [InlineData("3.5.30-damaged-db-meta1", 50UL, 1UL)]
     [InlineData("3.7.1-damaged-db-meta0", 53UL, 0UL)]
     [InlineData("3.7.1-damaged-db-meta1", 52UL, 1UL)]
-    public void One_bad_meta_page_leaves_the_other(string name, ulong transaction, ulong bad)
+    public void One_bad_meta_page_falls_back_to_the_other(string name, ulong transaction, ulong bad)
     {
         using var directory = Fixture.Unpack(name);
         using (var file = PageFile.Open(new RealDisk(), directory[Db], new PageFileOptions()))
@@ -131,7 +131,7 @@ public sealed class EtcdFileTests
     [Theory]
     [InlineData("3.7.1-damaged-db-flip-value")]
     [InlineData("3.5.30-damaged-db-flip-value-byte")]
-    public void A_wrong_bit_in_a_value_is_not_seen_here(string name)
+    public void Verify_does_not_detect_a_flipped_bit_in_a_value(string name)
     {
         using var directory = Fixture.Unpack(name);
         using var file = PageFile.Open(new RealDisk(), directory[Db], new PageFileOptions());

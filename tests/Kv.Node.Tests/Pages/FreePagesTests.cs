@@ -43,9 +43,9 @@ public sealed class FreePagesTests
                 default:
                     barred = random.Next(2) == 0 ? (0, 0) : (random.Next(PageCount), PageCount / 2);
                     if (barred.From < barred.To)
-                        free.Bar((ulong)barred.From, (ulong)barred.To);
+                        free.ExcludeRange((ulong)barred.From, (ulong)barred.To);
                     else
-                        free.Unbar();
+                        free.ClearExcludedRange();
                     break;
             }
         }
@@ -56,7 +56,7 @@ public sealed class FreePagesTests
 
     [Theory]
     [Seeds(30)]
-    public void Gives_up_no_more_than_the_free_end(int seed)
+    public void TrimEnd_removes_only_trailing_free_pages(int seed)
     {
         var random = new Random(seed);
         var free = new FreePages();

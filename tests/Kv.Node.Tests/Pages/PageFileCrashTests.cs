@@ -64,7 +64,7 @@ public sealed class PageFileCrashTests
     /// file.</summary>
     [Theory]
     [Seeds(150)]
-    public void What_only_the_memory_of_the_machine_holds_is_made_durable_first(int seed)
+    public void Opening_syncs_data_that_was_only_in_the_OS_cache(int seed)
     {
         var random = new Random(seed);
         using var disk = new SimulatedDisk(random);

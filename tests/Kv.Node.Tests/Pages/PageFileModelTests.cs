@@ -9,7 +9,7 @@ public sealed class PageFileModelTests
 {
     [Theory]
     [Seeds(12)]
-    public void Answers_as_sorted_dictionaries_would(int seed)
+    public void Results_match_a_sorted_dictionary_model(int seed)
     {
         var random = new Random(seed);
         using var disk = new SimulatedDisk(random);

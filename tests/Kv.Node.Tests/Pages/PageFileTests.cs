@@ -55,7 +55,7 @@ public sealed class PageFileTests
     [Theory]
     [InlineData(1024)]
     [InlineData(16384)]
-    public void The_page_size_is_the_files_own_even_if_its_first_page_is_lost(int pageSize)
+    public void The_page_size_is_detected_even_if_the_first_page_is_lost(int pageSize)
     {
         using var disk = new SimulatedDisk(new Random(1));
         using (var file = PageFile.Open(disk, TestFiles.Path, new PageFileOptions { PageSize = pageSize }))
@@ -74,7 +74,7 @@ public sealed class PageFileTests
     }
 
     [Fact]
-    public void A_failed_commit_is_the_last()
+    public void A_failed_commit_blocks_further_writes()
     {
         using var disk = new SimulatedDisk(new Random(1));
         using var file = PageFile.Open(disk, TestFiles.Path, new PageFileOptions());
@@ -146,7 +146,7 @@ public sealed class PageFileTests
     [Theory]
     [InlineData(60)]
     [InlineData(5000)]
-    public void A_small_bucket_lives_in_its_parent(int count)
+    public void A_small_bucket_is_stored_inline(int count)
     {
         using var disk = new SimulatedDisk(new Random(1));
         using var file = PageFile.Open(disk, TestFiles.Path, new PageFileOptions());
@@ -178,7 +178,7 @@ public sealed class PageFileTests
     /// <summary>A page that was allocated and freed after a reader began can be reused while that reader is still open.
     /// </summary>
     [Fact]
-    public void An_old_reader_keeps_only_what_it_sees()
+    public void An_old_reader_pins_only_the_pages_it_can_see()
     {
         using var disk = new SimulatedDisk(new Random(1));
         using var file = PageFile.Open(disk, TestFiles.Path, new PageFileOptions());

@@ -25,7 +25,7 @@ public sealed class FaultyPeerTests
     /// <summary>The node must close the stream and redial. Each attempt opens two streams.</summary>
     [Theory]
     [MemberData(nameof(Garbage))]
-    public async Task Garbage_on_a_stream_ends_it_and_the_next_is_asked_for(string hex)
+    public async Task Garbage_on_a_stream_causes_a_reconnect(string hex)
     {
         await using PeerNode node = await PeerNode.StartAsync(
             Self.Value, options => options with { ReadTimeout = TimeSpan.FromMilliseconds(150) });
@@ -85,7 +85,7 @@ public sealed class FaultyPeerTests
     [Theory]
     [InlineData("msgapp", "00")]
     [InlineData("message", "0000000000000014")]
-    public async Task An_idle_stream_says_something_three_times_in_the_time_that_would_end_it(string name, string begin)
+    public async Task An_idle_stream_sends_three_heartbeats_per_read_timeout(string name, string begin)
     {
         var time = new ManualTime();
         await using PeerNode node = await PeerNode.StartAsync(
@@ -104,7 +104,7 @@ public sealed class FaultyPeerTests
     }
 
     [Fact]
-    public async Task Heartbeats_of_the_link_keep_it_and_are_not_passed_on()
+    public async Task Link_heartbeats_keep_the_stream_open_and_do_not_reach_Raft()
     {
         var time = new ManualTime();
         PeerTransportOptions Timed(PeerTransportOptions options) =>
@@ -137,7 +137,7 @@ public sealed class FaultyPeerTests
     }
 
     [Fact]
-    public async Task Who_dials_again_takes_the_stream_over()
+    public async Task A_new_connection_replaces_the_existing_stream()
     {
         await using PeerNode node = await PeerNode.StartAsync(Self.Value);
         node.Transport.AddPeer(Other, ["http://127.0.0.1:1"]);
@@ -154,7 +154,7 @@ public sealed class FaultyPeerTests
 
     /// <summary>If the peer has not opened the append stream, appends are sent on the message stream.</summary>
     [Fact]
-    public async Task Appends_take_the_stream_of_messages_where_they_have_none()
+    public async Task Appends_fall_back_to_the_message_stream()
     {
         await using PeerNode node = await PeerNode.StartAsync(Self.Value);
         node.Transport.AddPeer(Other, ["http://127.0.0.1:1"]);
@@ -168,7 +168,7 @@ public sealed class FaultyPeerTests
     }
 
     [Fact]
-    public async Task A_peer_that_does_not_read_fills_its_own_queue_and_nobody_elses()
+    public async Task A_stalled_peer_fills_only_its_own_queue()
     {
         const int Messages = 400;
         await using PeerNode node = await PeerNode.StartAsync(
@@ -204,7 +204,7 @@ public sealed class FaultyPeerTests
     }
 
     [Fact]
-    public async Task A_peer_that_cannot_be_reached_takes_only_so_many_messages()
+    public async Task The_queue_for_an_unreachable_peer_is_bounded()
     {
         await using PeerNode node = await PeerNode.StartAsync(
             Self.Value, options => options with { PostQueueMax = 8, PostsMax = 2 });
@@ -272,7 +272,7 @@ public sealed class FaultyPeerTests
     }
 
     [Fact]
-    public async Task What_is_not_for_this_member_is_not_passed_on()
+    public async Task Misaddressed_messages_are_dropped()
     {
         await using PeerNode node = await PeerNode.StartAsync(Self.Value);
         node.Removed[new NodeId(4)] = true;

@@ -14,7 +14,7 @@ public sealed class HostileFrameTests
 
     [Theory]
     [Seeds(200)]
-    public void Changed_bytes_are_read_as_something_or_refused(int seed)
+    public void Mutated_frames_are_decoded_or_rejected(int seed)
     {
         var random = new Random(seed);
         StreamKind kind = Kinds[seed % Kinds.Length];
@@ -34,7 +34,7 @@ public sealed class HostileFrameTests
 
     [Theory]
     [Seeds(200)]
-    public void Noise_is_read_as_something_or_refused(int seed)
+    public void Random_bytes_are_decoded_or_rejected(int seed)
     {
         var random = new Random(seed);
         byte[] noise = new byte[random.Next(300)];
@@ -47,7 +47,7 @@ public sealed class HostileFrameTests
 
     [Theory]
     [Seeds(20)]
-    public void A_message_cut_off_anywhere_is_none_or_a_shorter_one(int seed)
+    public void Decoding_a_truncated_message_never_throws(int seed)
     {
         Message message = new RandomMessages(new Random(seed)).Next();
         byte[] bytes = WireBytes.Encode(message, MessageStyle.Etcd36);
@@ -82,7 +82,7 @@ public sealed class HostileFrameTests
     [InlineData("msgapp", "02" + "0000000020000000")]
     [InlineData("msgapp", "01" + "0000000000100000")]
     [InlineData("msgapp", "01" + "0000000000000001" + "0000000010000000")]
-    public void A_great_length_within_the_limits_takes_no_memory_before_the_bytes_come(string kind, string hex)
+    public void A_large_declared_length_allocates_nothing_before_the_data_arrives(string kind, string hex)
     {
         IStreamDecoder decoder = StreamKind.Find(kind)!.CreateDecoder(new NodeId(1), new NodeId(2));
         byte[] head = Convert.FromHexString(hex);
@@ -120,18 +120,18 @@ public sealed class HostileFrameTests
     [InlineData("00")] // field 0
     [InlineData("0B0C")] // a group
     [InlineData("3A020803")] // an unknown entry type
-    public void What_is_no_message_is_refused(string hex) =>
+    public void A_malformed_message_is_rejected(string hex) =>
         Assert.Null(RaftMessageDecoder.TryDecode(Convert.FromHexString(hex)));
 
     [Theory]
     [InlineData("0803" + "7200" + "F83F01" + "FD3F00000000" + "F93F0000000000000000" + "FA3F0158")]
-    public void Fields_of_later_versions_are_passed_over(string hex) =>
+    public void Unknown_fields_are_skipped(string hex) =>
         Assert.Equal(MessageType.Append, RaftMessageDecoder.TryDecode(Convert.FromHexString(hex))!.Type);
 
     /// <summary>If a stream is replayed or starts in the middle, its terms and indexes are inconsistent. Raft detects
     /// that; the decoder only has to avoid failing.</summary>
     [Fact]
-    public void Appends_that_go_on_from_nothing_are_read()
+    public void Continuation_appends_without_a_preceding_full_message_are_decoded()
     {
         byte[] frame = new byte[1 + (3 * sizeof(ulong)) + 4];
         frame[0] = 1;

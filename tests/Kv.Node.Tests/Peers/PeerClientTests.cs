@@ -10,7 +10,7 @@ public sealed class PeerClientTests
 
     /// <summary>Any other exception type would crash the background loops that poll peers.</summary>
     [Fact]
-    public async Task An_answer_that_breaks_off_is_none()
+    public async Task A_truncated_response_is_a_failed_request()
     {
         await using var peer = RawPeer.Answering(CutOff);
         using var client = new PeerClient(PeerNode.Patience, tls: null);
@@ -19,7 +19,7 @@ public sealed class PeerClientTests
         await Assert.ThrowsAsync<HttpRequestException>(() => client.GetVersionsAsync(url, CancellationToken.None));
         await Assert.ThrowsAsync<HttpRequestException>(
             () => client.GetHashAsync(url, clusterId: 1, revision: 1, CancellationToken.None));
-        Assert.Null(await PeerClient.AskInTurnAsync<int>(
+        Assert.Null(await PeerClient.TryEachUrlAsync<int>(
             [peer.Url],
             PeerNode.Patience,
             async (each, limit) => (await client.GetVersionsAsync(each, limit)).Server.Length,
@@ -27,7 +27,7 @@ public sealed class PeerClientTests
     }
 
     [Fact]
-    public async Task A_refusal_that_breaks_off_is_none()
+    public async Task A_truncated_error_response_is_a_failed_request()
     {
         await using var peer = RawPeer.Answering(CutOff.Replace("200 OK", "400 Bad Request", StringComparison.Ordinal));
         using var client = new PeerClient(PeerNode.Patience, tls: null);

@@ -68,13 +68,13 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 
     public ConcurrentDictionary<NodeId, bool> Removed { get; } = new();
 
-    public Func<long, PeerAnswer<long>> KeepAlive { get; set; } = lease => PeerAnswer.Of(lease);
+    public Func<long, PeerResult<long>> KeepAlive { get; set; } = lease => PeerResult.Of(lease);
 
-    public Func<NodeId, string, PeerAnswer<IReadOnlyList<ClusterMember>>> Promote { get; set; } =
-        (_, _) => PeerAnswer.Refuse<IReadOnlyList<ClusterMember>>(404, "membership: ID not found");
+    public Func<NodeId, string, PeerResult<IReadOnlyList<ClusterMember>>> Promote { get; set; } =
+        (_, _) => PeerResult.Refuse<IReadOnlyList<ClusterMember>>(404, "membership: ID not found");
 
-    public Func<long, PeerAnswer<PeerHash>> Hash { get; set; } =
-        _ => PeerAnswer.Refuse<PeerHash>(400, "mvcc: required revision has been compacted");
+    public Func<long, PeerResult<PeerHash>> Hash { get; set; } =
+        _ => PeerResult.Refuse<PeerHash>(400, "mvcc: required revision has been compacted");
 
     /// <summary>The number of ReportUnreachable calls.</summary>
     public int Unreachable => Volatile.Read(ref _unreachable);
@@ -176,22 +176,22 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 
     void IPeerMember.OnRemoved() => Interlocked.Increment(ref _removals);
 
-    ValueTask<PeerAnswer<IReadOnlyList<ClusterMember>>> IPeerMember.PromoteAsync(
+    ValueTask<PeerResult<IReadOnlyList<ClusterMember>>> IPeerMember.PromoteAsync(
         NodeId id, string token, CancellationToken cancelled) => ValueTask.FromResult(Promote(id, token));
 
-    ValueTask<PeerAnswer<PeerHash>> IPeerMember.HashAsync(long revision, CancellationToken cancelled) =>
+    ValueTask<PeerResult<PeerHash>> IPeerMember.HashAsync(long revision, CancellationToken cancelled) =>
         ValueTask.FromResult(Hash(revision));
 
-    ValueTask<PeerAnswer<long>> IPeerMember.KeepAliveAsync(long lease, CancellationToken cancelled) =>
+    ValueTask<PeerResult<long>> IPeerMember.KeepAliveAsync(long lease, CancellationToken cancelled) =>
         ValueTask.FromResult(KeepAlive(lease));
 
-    ValueTask<PeerAnswer<LeaseTimeToLiveResponse>> IPeerMember.TimeToLiveAsync(
+    ValueTask<PeerResult<LeaseTimeToLiveResponse>> IPeerMember.TimeToLiveAsync(
         LeaseTimeToLiveRequest request, CancellationToken cancelled)
     {
-        PeerAnswer<long> life = KeepAlive(request.ID);
+        PeerResult<long> life = KeepAlive(request.ID);
         return ValueTask.FromResult(life.IsRefused
-            ? PeerAnswer.Refuse<LeaseTimeToLiveResponse>(life.Status, life.Error)
-            : PeerAnswer.Of(new LeaseTimeToLiveResponse
+            ? PeerResult.Refuse<LeaseTimeToLiveResponse>(life.Status, life.Error)
+            : PeerResult.Of(new LeaseTimeToLiveResponse
             {
                 ID = request.ID,
                 TTL = life.Value - 1,
@@ -199,8 +199,8 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
             }));
     }
 
-    ValueTask<PeerAnswer<bool>> IPeerMember.IsDowngradeEnabledAsync(CancellationToken cancelled) =>
-        ValueTask.FromResult(PeerAnswer.Of(false));
+    ValueTask<PeerResult<bool>> IPeerMember.IsDowngradeEnabledAsync(CancellationToken cancelled) =>
+        ValueTask.FromResult(PeerResult.Of(false));
 
     void IPeerObserver.OnSent(NodeId to, long bytes) => Interlocked.Add(ref _sentBytes, bytes);
 

@@ -14,7 +14,7 @@ public sealed class RaftMessageCodecTests
 
     [Theory]
     [Seeds(100)]
-    public void A_message_means_the_same_to_googles_library(int seed)
+    public void Encoding_is_compatible_with_Google_Protobuf(int seed)
     {
         var messages = new RandomMessages(new Random(seed));
         foreach (MessageStyle style in Styles)
@@ -46,7 +46,7 @@ public sealed class RaftMessageCodecTests
 
     [Theory]
     [Seeds(100)]
-    public void A_stream_of_appends_tells_all_of_them(int seed)
+    public void A_stream_of_appends_round_trips(int seed)
     {
         var random = new Random(seed);
         Message[] sent = [.. new RandomMessages(random).Appends(50)];
@@ -63,7 +63,7 @@ public sealed class RaftMessageCodecTests
 
     /// <summary>This compact encoding is the purpose of the append stream.</summary>
     [Fact]
-    public void An_append_that_goes_on_from_the_last_costs_its_entries_alone()
+    public void A_consecutive_append_uses_the_compact_encoding()
     {
         Message[] appends =
         [

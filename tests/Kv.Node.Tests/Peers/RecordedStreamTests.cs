@@ -89,7 +89,7 @@ public sealed class RecordedStreamTests
 
     [Theory]
     [MemberData(nameof(Snapshots))]
-    public void The_message_before_a_page_file_is_read_and_written_again(string name, MessageStyle style)
+    public void A_recorded_snapshot_message_round_trips(string name, MessageStyle style)
     {
         byte[] recorded = RecordedPeer.Body(name);
         byte[] head = recorded[sizeof(ulong)..(sizeof(ulong) + (int)BinaryPrimitives.ReadInt64BigEndian(recorded))];

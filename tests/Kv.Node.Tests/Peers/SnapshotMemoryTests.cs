@@ -9,7 +9,7 @@ public sealed class SnapshotMemoryTests
     /// <summary>Sender and receiver both run in this process. Transferring 200 MB must allocate only a few buffers.
     /// </summary>
     [Fact]
-    public async Task However_large_a_store_is_little_of_it_is_in_memory()
+    public async Task Sending_a_large_snapshot_uses_little_memory()
     {
         const long Bytes = 200_000_000;
         await using PeerNode one = await PeerNode.StartAsync(1);

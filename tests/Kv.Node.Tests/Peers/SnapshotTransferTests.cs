@@ -46,7 +46,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
-    public async Task A_peer_that_does_not_read_is_given_up_and_the_pages_are_let_go()
+    public async Task Sending_to_a_stalled_peer_times_out_and_releases_the_snapshot()
     {
         await using PeerNode one = await PeerNode.StartAsync(
             1, options => options with { SnapshotStallTimeout = TimeSpan.FromMilliseconds(200) });
@@ -61,7 +61,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
-    public async Task Only_so_many_are_sent_at_once()
+    public async Task Concurrent_outgoing_snapshots_are_limited()
     {
         await using PeerNode one = await PeerNode.StartAsync(1, options => options with { SnapshotsMax = 2 });
         await using PeerNode two = await PeerNode.StartAsync(2);
@@ -81,7 +81,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
-    public async Task Only_so_many_are_received_at_once()
+    public async Task Concurrent_incoming_snapshots_are_limited()
     {
         await using PeerNode node = await PeerNode.StartAsync(
             2, options => options with { IncomingSnapshotsMax = 1, ReadTimeout = TimeSpan.FromSeconds(60) });
@@ -98,7 +98,7 @@ public sealed class SnapshotTransferTests
     [InlineData(5, "failed to decode raft message (unexpected EOF)")]
     [InlineData(8, "failed to decode raft message (EOF)")]
     [InlineData(20, "failed to decode raft message (unexpected EOF)")]
-    public async Task A_body_that_ends_in_the_message_is_refused(int length, string text)
+    public async Task A_body_truncated_inside_the_Raft_message_is_rejected(int length, string text)
     {
         await using PeerNode node = await PeerNode.StartAsync(2);
         using PeerDialer dialer = await PostAsync(node, Head(1, 2, index: 5)[..length], rest: 0);
@@ -118,7 +118,7 @@ public sealed class SnapshotTransferTests
     [InlineData("0000000000000002FFFF", 400, "failed to decode raft message (proto")]
     [InlineData("00000000000000020807", 400, "failed to decode raft message (the message has no snapshot")]
     [InlineData("00000000000000020808", 400, "wrong raft message type")]
-    public async Task What_is_no_snapshot_is_refused(string hex, int status, string text)
+    public async Task An_invalid_snapshot_message_is_rejected(string hex, int status, string text)
     {
         await using PeerNode node = await PeerNode.StartAsync(2);
         using PeerDialer dialer = await PostAsync(node, Convert.FromHexString(hex), rest: 0);
@@ -134,7 +134,7 @@ public sealed class SnapshotTransferTests
     [Theory]
     [InlineData(1, 9, "to mismatch")]
     [InlineData(4, 2, "from removed")]
-    public async Task One_that_is_for_another_or_from_nobody_never_reaches_the_disk(ulong from, ulong to, string whose)
+    public async Task A_snapshot_with_a_wrong_sender_or_recipient_is_not_saved(ulong from, ulong to, string whose)
     {
         await using PeerNode node = await PeerNode.StartAsync(2);
         node.Removed[new NodeId(4)] = true;
@@ -167,7 +167,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
-    public async Task A_received_page_file_has_its_name_only_when_it_is_whole()
+    public async Task A_received_page_file_gets_its_final_name_only_when_complete()
     {
         using var directory = new TempDirectory();
         var files = new MemberFiles(directory.Path);
@@ -223,7 +223,7 @@ public sealed class SnapshotTransferTests
 
     /// <summary>Otherwise a WAL sync on the same disk would have to wait for the whole file.</summary>
     [Fact]
-    public async Task A_large_page_file_is_synced_while_it_comes()
+    public async Task A_large_page_file_is_synced_while_it_is_received()
     {
         using var disk = new SimulatedDisk(new Random(4));
         var files = new MemberFiles("/data");

@@ -32,7 +32,7 @@ public sealed class TransportTests
     [Theory]
     [InlineData(MessageStyle.Etcd35)]
     [InlineData(MessageStyle.Etcd37)]
-    public async Task Great_entries_arrive_whole(MessageStyle style)
+    public async Task Large_entries_arrive_intact(MessageStyle style)
     {
         await using PeerNode one = await PeerNode.StartAsync(1, options => options with { Style = style });
         await using PeerNode two = await PeerNode.StartAsync(2);
@@ -49,7 +49,7 @@ public sealed class TransportTests
     }
 
     [Fact]
-    public async Task What_has_no_stream_is_posted()
+    public async Task Messages_use_the_pipeline_when_there_is_no_stream()
     {
         await using PeerNode one = await PeerNode.StartAsync(1);
         await using PeerNode two = await PeerNode.StartAsync(2);
@@ -65,7 +65,7 @@ public sealed class TransportTests
     /// <summary>A joining member must reply to the leader before it has applied the entry that adds the leader.
     /// </summary>
     [Fact]
-    public async Task A_stranger_that_tells_its_address_is_answered()
+    public async Task An_unknown_peer_that_sends_its_URL_gets_replies()
     {
         await using PeerNode leader = await PeerNode.StartAsync(1);
         await using PeerNode joining = await PeerNode.StartAsync(2);
@@ -83,7 +83,7 @@ public sealed class TransportTests
     }
 
     [Fact]
-    public async Task There_is_a_limit_to_strangers()
+    public async Task The_number_of_unknown_peers_is_limited()
     {
         await using PeerNode node = await PeerNode.StartAsync(1, options => options with { RemotesMax = 3 });
         await using PeerNode stranger = await PeerNode.StartAsync(7);
@@ -134,7 +134,7 @@ public sealed class TransportTests
     }
 
     [Fact]
-    public async Task A_removed_peer_is_spoken_with_no_more()
+    public async Task No_messages_are_exchanged_with_a_removed_peer()
     {
         await using PeerNode one = await PeerNode.StartAsync(1);
         await using PeerNode two = await PeerNode.StartAsync(2);
@@ -156,7 +156,7 @@ public sealed class TransportTests
     }
 
     [Fact]
-    public async Task Members_of_different_clusters_do_not_speak()
+    public async Task Members_of_different_clusters_exchange_no_messages()
     {
         await using PeerNode one = await PeerNode.StartAsync(1);
         await using var two = new PeerNode(2) { ClusterId = 0xC2 };
@@ -175,7 +175,7 @@ public sealed class TransportTests
     [InlineData("3.8.0", true)]
     [InlineData("3.5.30", true)]
     [InlineData("2.3.8", false)]
-    public async Task Versions_decide_who_speaks(string version, bool speaks)
+    public async Task Only_compatible_versions_exchange_messages(string version, bool speaks)
     {
         await using PeerNode one = await PeerNode.StartAsync(1);
         await using var two = new PeerNode(2) { Versions = new(version, version, version) };

@@ -13,7 +13,7 @@ public sealed class ConfChangeTests
     /// one member, so their majorities overlap.</summary>
     [Theory]
     [Seeds(200)]
-    public void A_membership_stays_sound(int seed)
+    public void Random_changes_preserve_the_membership_invariants(int seed)
     {
         var random = new Random(seed);
         var conf = ConfState.OfVoters(N1, N2);
@@ -36,7 +36,7 @@ public sealed class ConfChangeTests
     }
 
     [Fact]
-    public void One_change_takes_one_step_and_several_a_joint_membership()
+    public void One_change_applies_directly_and_several_use_joint_consensus()
     {
         ConfState one = Apply(ConfState.OfVoters(N1), Change(ConfChangeTransition.Auto, (ConfChangeType.AddNode, 2)));
         Assert.Equal(ConfState.OfVoters(N1, N2), one);
@@ -84,7 +84,7 @@ public sealed class ConfChangeTests
 
     [Theory]
     [Seeds(200)]
-    public void What_is_encoded_is_decoded_and_anything_else_does_no_harm(int seed)
+    public void Changes_round_trip_and_mutated_bytes_never_throw(int seed)
     {
         var random = new Random(seed);
         ConfChangeV2 change = RandomChange(random) with { Context = new byte[random.Next(3)] };

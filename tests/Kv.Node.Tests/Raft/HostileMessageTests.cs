@@ -8,7 +8,7 @@ public sealed class HostileMessageTests
     /// <summary>No message, however invalid, may crash the node.</summary>
     [Theory]
     [Seeds(100)]
-    public void Senseless_messages_do_no_harm(int seed)
+    public void Random_messages_do_not_crash_a_member(int seed)
     {
         var random = new Random(seed);
         Member member = NewMember(random);

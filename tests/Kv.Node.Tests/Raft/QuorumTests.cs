@@ -9,7 +9,7 @@ public sealed class QuorumTests
     /// needs a majority of both sets.</summary>
     [Theory]
     [Seeds(200)]
-    public void Decides_as_the_definition_of_a_majority_does(int seed)
+    public void Results_match_the_definition_of_a_majority(int seed)
     {
         var random = new Random(seed);
         Progress[] members = [.. Enumerable.Range(1, 7).Select(id => Member((ulong)id, random))];
@@ -29,7 +29,7 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public void A_single_voter_decides_alone_unless_another_set_counts_too()
+    public void A_single_voter_is_not_sole_voter_in_a_joint_configuration()
     {
         var one = new Progress(new NodeId(1), new Inflights(1, 1));
         var two = new Progress(new NodeId(2), new Inflights(1, 1));

@@ -9,7 +9,7 @@ public sealed class RaftLogTests
     /// compaction. The log must hold the same entries, and report as durable only those on disk.</summary>
     [Theory]
     [Seeds(60)]
-    public void Holds_what_a_list_would_and_calls_durable_only_what_is(int seed)
+    public void The_log_matches_a_list_model_and_never_overstates_durability(int seed)
     {
         var random = new Random(seed);
         var writes = new WriteQueue();

@@ -66,8 +66,8 @@ internal sealed class RaftScript
                 _cuts.Clear();
                 break;
             case "message":
-                Tell(RaftWords.Describe(RaftWords.Parse(command)));
-                Member(command.Number("to")).Raft.Step(RaftWords.Parse(command));
+                Tell(RaftTranscriptFormat.Describe(RaftTranscriptFormat.Parse(command)));
+                Member(command.Number("to")).Raft.Step(RaftTranscriptFormat.Parse(command));
                 break;
             default:
                 foreach (Member member in Named(command))
@@ -90,7 +90,7 @@ internal sealed class RaftScript
                 Propose(command, member);
                 break;
             case "change":
-                TellOutcome(RaftWords.Propose(command, member.Raft));
+                TellOutcome(RaftTranscriptFormat.Propose(command, member.Raft));
                 break;
             case "read":
                 TellUnless(member.Raft.ReadIndex(command.Number("context")), "has nobody to ask");
@@ -105,7 +105,7 @@ internal sealed class RaftScript
                 Persist(member);
                 break;
             case "apply" when command.Has("entries"):
-                RaftWords.DescribeApplied(_told, member, member.ApplyFirst((int)command.Number("entries")));
+                RaftTranscriptFormat.DescribeApplied(_told, member, member.ApplyFirst((int)command.Number("entries")));
                 break;
             case "apply":
                 Apply(member);
@@ -133,14 +133,14 @@ internal sealed class RaftScript
                 Tell(member.ToString());
                 break;
             case "log":
-                Tell($"{member.Id} log {RaftWords.Log(member.Disk)}");
+                Tell($"{member.Id} log {RaftTranscriptFormat.Log(member.Disk)}");
                 break;
             case "conf":
                 Tell($"{member.Id} {member.Raft.Conf}");
                 break;
             case "progress":
                 foreach (PeerStatus peer in member.Raft.Status.Peers)
-                    Tell(RaftWords.Describe(peer));
+                    Tell(RaftTranscriptFormat.Describe(peer));
                 break;
             default:
                 throw new InvalidDataException($"No command '{command.Line}'.");
@@ -152,7 +152,7 @@ internal sealed class RaftScript
         _settings = command;
         _members.Clear();
         _cuts.Clear();
-        RestoredState founder = RaftWords.Founder(command);
+        RestoredState founder = RaftTranscriptFormat.Founder(command);
         ConfState conf = founder.Conf;
         foreach (NodeId id in conf.Voters.Concat(conf.Learners).Concat(conf.VotersOutgoing).Distinct())
             Start(id, founder);
@@ -162,7 +162,7 @@ internal sealed class RaftScript
     {
         if (command.Has("voters"))
             _settings = command;
-        Start(new NodeId(command.Number("id")), RaftWords.Restored(command));
+        Start(new NodeId(command.Number("id")), RaftTranscriptFormat.Restored(command));
     }
 
     private void Start(NodeId id, RestoredState restored)
@@ -170,7 +170,7 @@ internal sealed class RaftScript
         _wire.RemoveAll(message => message.From == id || message.To == id);
         _members[id] = new Member(
             id,
-            node => RaftWords.Options(_settings, node, new FixedRandom(() => Jitter(node))),
+            node => RaftTranscriptFormat.Options(_settings, node, new FixedRandom(() => Jitter(node))),
             restored);
     }
 
@@ -197,7 +197,7 @@ internal sealed class RaftScript
         if (output is null)
             return false;
 
-        RaftWords.Describe(_told, member, output);
+        RaftTranscriptFormat.Describe(_told, member, output);
         TellSent(member);
         return true;
     }
@@ -206,7 +206,7 @@ internal sealed class RaftScript
     {
         while (member.Sent.TryDequeue(out Message? message))
         {
-            Tell(RaftWords.Describe(message));
+            Tell(RaftTranscriptFormat.Describe(message));
             _wire.Add(message);
         }
     }
@@ -239,7 +239,7 @@ internal sealed class RaftScript
         Output output = member.Apply();
         if (output.Snapshot is { } snapshot)
             Tell($"{member.Id} restored {snapshot.Id} {snapshot.Conf}");
-        RaftWords.DescribeApplied(_told, member, output.Committed);
+        RaftTranscriptFormat.DescribeApplied(_told, member, output.Committed);
     }
 
     private void Settle(bool isQuiet)
@@ -291,7 +291,7 @@ internal sealed class RaftScript
             if (arrives)
                 _members[message.To].Raft.Step(message);
             else
-                Tell($"lost {RaftWords.Describe(message)}");
+                Tell($"lost {RaftTranscriptFormat.Describe(message)}");
         }
     }
 

@@ -9,7 +9,7 @@ public sealed class RaftTranscripts
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void Plays_as_written(string path)
+    public void Output_matches_the_transcript(string path)
     {
         var script = new RaftScript();
         Transcript.Check(path, script.Answer);

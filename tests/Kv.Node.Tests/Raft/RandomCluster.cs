@@ -49,13 +49,13 @@ internal sealed class RandomCluster
 
     /// <summary>Whether PreVote is enabled. Without it and <see cref="ChecksQuorum"/>, a node that is unaware of its
     /// removal can depose leaders indefinitely.</summary>
-    public bool AsksFirst => _seed % 3 != 0;
+    public bool UsesPreVote => _seed % 3 != 0;
 
     public bool ChecksQuorum => _seed % 5 != 0;
 
     public ClusterRules Rules { get; }
 
-    public QuorumWatch QuorumWatch { get; } = new(ElectionTicks);
+    public CheckQuorumVerifier CheckQuorumVerifier { get; } = new(ElectionTicks);
 
     public RandomClusterTally Tally { get; } = new();
 
@@ -110,7 +110,7 @@ internal sealed class RandomCluster
     public void TransferLeader(Member asked, NodeId to)
     {
         foreach (Member member in Members)
-            QuorumWatch.OnTransfer(member);
+            CheckQuorumVerifier.OnTransfer(member);
         asked.Raft.TransferLeader(to);
     }
 
@@ -140,7 +140,7 @@ internal sealed class RandomCluster
     {
         Id = id,
         Random = _random,
-        PreVote = AsksFirst,
+        PreVote = UsesPreVote,
         CheckQuorum = ChecksQuorum,
         ElectionTicks = ElectionTicks,
         HeartbeatTicks = 1,
@@ -192,7 +192,7 @@ internal sealed class RandomCluster
     {
         member.Raft.Tick();
         if (ChecksQuorum)
-            QuorumWatch.OnTick(member);
+            CheckQuorumVerifier.OnTick(member);
         Rules.OnStep(member);
     }
 
@@ -340,7 +340,7 @@ internal sealed class RandomCluster
             && _random.NextDouble() >= 0.05 * trouble;
         if (arrives)
         {
-            QuorumWatch.OnHeard(to, message);
+            CheckQuorumVerifier.OnHeard(to, message);
             to.Raft.Step(message);
             Rules.OnStep(to);
         }

@@ -9,16 +9,16 @@ public sealed class RandomClusterTests
     private const int RoundsMax = 600;
     private const int CalmRoundsMax = 10;
 
-    /// <summary><see cref="ClusterRules"/> and <see cref="QuorumWatch"/> must hold at every step. Once the faults stop,
-    /// the cluster must converge, serve reads and transfer leadership.</summary>
+    /// <summary><see cref="ClusterRules"/> and <see cref="CheckQuorumVerifier"/> must hold at every step. Once the
+    /// faults stop, the cluster must converge, serve reads and transfer leadership.</summary>
     [Theory]
     [Seeds(60)]
-    public void A_cluster_in_trouble_keeps_its_promises_and_recovers(int seed)
+    public void A_cluster_stays_safe_under_random_faults_and_recovers(int seed)
     {
         var cluster = new RandomCluster(seed);
         Trouble(cluster, seed);
         Recover(cluster);
-        if (!cluster.AsksFirst || !cluster.ChecksQuorum)
+        if (!cluster.UsesPreVote || !cluster.ChecksQuorum)
             return;
 
         AnswerReads(cluster);
@@ -28,7 +28,7 @@ public sealed class RandomClusterTests
     /// <summary>Checks that the runs include many elections, losses, snapshots and membership changes. Otherwise the
     /// invariants would hold trivially.</summary>
     [Fact]
-    public void Trouble_is_real_and_work_is_done_in_it()
+    public void Random_runs_inject_faults_and_make_progress()
     {
         int applied = 0;
         int leaders = 0;
@@ -47,7 +47,7 @@ public sealed class RandomClusterTests
             sum.Restored += cluster.Tally.Restored;
             sum.Changed += cluster.Tally.Changed;
             sum.JointSeen += cluster.Tally.JointSeen;
-            proven += cluster.QuorumWatch.Proven;
+            proven += cluster.CheckQuorumVerifier.Proven;
         }
 
         string found = $"applied {applied}, leaders {leaders}, reads {reads}, crashes {sum.Crashes}, "

@@ -27,7 +27,7 @@ public sealed class BootTests
     /// <summary>An interrupted first start can simply start over, because nothing was acknowledged yet.</summary>
     [Theory]
     [Seeds(4)]
-    public void A_first_start_may_be_cut_short_anywhere(int seed)
+    public void A_first_start_survives_a_crash_at_any_point(int seed)
     {
         foreach (int founders in (int[])[0, 1, 3])
         {
@@ -54,7 +54,7 @@ public sealed class BootTests
     }
 
     [Fact]
-    public void An_empty_log_beside_a_page_file_that_holds_entries_is_a_lost_one()
+    public void An_empty_WAL_with_a_used_page_file_is_reported_as_lost()
     {
         using var disk = new SimulatedDisk(new Random(1));
         using (SteppedMember member = Start(disk, founders: 1))
@@ -70,7 +70,7 @@ public sealed class BootTests
     }
 
     [Fact]
-    public void A_page_file_that_is_lost_is_made_again_from_a_whole_log()
+    public void A_lost_page_file_is_rebuilt_from_a_complete_WAL()
     {
         using var disk = new SimulatedDisk(new Random(1));
         using (SteppedMember member = Start(disk, founders: 1))
@@ -82,7 +82,7 @@ public sealed class BootTests
 
     /// <summary>etcdutl's restore leaves the source cluster's ConfState in the page file.</summary>
     [Fact]
-    public void A_membership_in_the_page_file_that_is_of_another_cluster_counts_for_nothing()
+    public void A_stored_ConfState_of_another_cluster_is_ignored()
     {
         using var disk = new SimulatedDisk(new Random(1));
         using (SteppedMember member = Start(disk, founders: 1))
@@ -100,7 +100,7 @@ public sealed class BootTests
     }
 
     [Fact]
-    public void What_was_only_begun_is_removed_at_the_start()
+    public void Incomplete_snapshot_files_are_deleted_at_startup()
     {
         using var disk = new SimulatedDisk(new Random(1));
         using (SteppedMember member = Start(disk, founders: 1))
@@ -120,7 +120,7 @@ public sealed class BootTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void What_a_new_member_had_of_its_first_snapshot_is_removed_too(bool hasVoted)
+    public void An_incomplete_first_snapshot_of_a_new_member_is_deleted(bool hasVoted)
     {
         using var disk = new SimulatedDisk(new Random(1));
         Start(disk, founders: 0).Dispose();
@@ -167,9 +167,9 @@ public sealed class BootTests
     }
 
     [Fact]
-    public void A_received_page_file_that_is_not_what_the_log_says_stops_the_start()
+    public void A_received_page_file_that_does_not_match_the_WAL_fails_startup()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         world.Miss();
         SimulatedDisk disk = world.Cluster.Disk(world.Id);
         ulong index = world.Leader.View.Applied;

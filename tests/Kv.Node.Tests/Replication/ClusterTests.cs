@@ -8,7 +8,7 @@ namespace Kv.Node.Tests.Replication;
 public sealed class ClusterTests
 {
     [Fact]
-    public void What_the_leader_acknowledged_is_on_all_members()
+    public void Acknowledged_writes_reach_all_members()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();
@@ -65,7 +65,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void Nobody_sees_two_leaders_in_a_term_while_it_changes()
+    public void Leader_changes_never_show_two_leaders_in_one_term()
     {
         const int Changes = 6;
         using var cluster = new SteppedCluster();
@@ -109,7 +109,7 @@ public sealed class ClusterTests
 
     /// <summary>If no leader responds, read rounds must time out, including those that never started.</summary>
     [Fact]
-    public void Reads_are_answered_again_after_a_majority_was_away_for_longer_than_they_wait()
+    public void Reads_recover_after_a_quorum_loss_longer_than_their_timeout()
     {
         using var cluster = new SteppedCluster();
         cluster.Elect();
@@ -163,7 +163,7 @@ public sealed class ClusterTests
     /// <summary>Reads that arrive during a round must not wait for a tick. The next test checks that round numbers are
     /// unique across members, because an etcd 3.6 or older leader identifies a round only by its number.</summary>
     [Fact]
-    public void Who_asks_while_a_round_of_reading_is_under_way_waits_for_messages_only()
+    public void Reads_during_a_ReadIndex_round_need_no_tick_to_finish()
     {
         using var cluster = new SteppedCluster();
         cluster.Elect();
@@ -176,7 +176,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void No_two_members_give_a_round_of_reading_the_same_number()
+    public void ReadIndex_contexts_are_unique_across_members()
     {
         using var cluster = new SteppedCluster();
         cluster.Elect();
@@ -205,7 +205,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void Another_leads_when_the_leader_is_gone_and_nothing_is_lost()
+    public void Leader_failover_loses_no_write()
     {
         using var cluster = new SteppedCluster();
         SteppedMember first = cluster.Elect();
@@ -223,7 +223,7 @@ public sealed class ClusterTests
 
     /// <summary>As in etcd, a request waits for a leader until its normal timeout.</summary>
     [Fact]
-    public void A_write_without_a_leader_is_done_by_the_next_one()
+    public void A_write_without_a_leader_is_committed_by_the_next_leader()
     {
         using var cluster = new SteppedCluster();
         cluster.Kill(cluster.Elect().Id.Value);
@@ -239,7 +239,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void Reads_under_way_are_told_that_another_leads()
+    public void Pending_reads_fail_with_LeaderChanged()
     {
         using var cluster = new SteppedCluster();
         SteppedMember first = cluster.Elect();
@@ -258,7 +258,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void A_write_that_runs_out_of_time_is_told_why()
+    public void A_write_that_times_out_reports_the_cause()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();
@@ -286,7 +286,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void A_write_that_the_leader_changed_under_is_told_so()
+    public void A_write_lost_in_a_leader_change_times_out_due_to_leader_failure()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();
@@ -310,7 +310,7 @@ public sealed class ClusterTests
     /// <summary>Entries that the old leader replicated before it died are committed by the new leader, and their calls
     /// succeed.</summary>
     [Fact]
-    public void A_write_that_the_former_leader_passed_on_is_done()
+    public void A_write_replicated_by_the_former_leader_is_committed_by_the_next()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();
@@ -328,7 +328,7 @@ public sealed class ClusterTests
     /// <summary>The write must not fail early until the new leader has committed, because until then its entry may
     /// still appear.</summary>
     [Fact]
-    public void A_write_that_may_still_come_waits_for_all_of_its_time()
+    public void A_write_that_may_still_commit_waits_for_its_full_timeout()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();
@@ -344,7 +344,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void A_write_for_which_there_was_no_connection_is_told_so()
+    public void A_write_without_a_connection_times_out_due_to_connection_lost()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();

@@ -8,7 +8,7 @@ namespace Kv.Node.Tests.Replication;
 public sealed class ForcedClusterTests
 {
     [Fact]
-    public void A_member_goes_on_alone_with_all_that_it_holds()
+    public void A_forced_member_runs_alone_and_keeps_its_data()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();
@@ -42,7 +42,7 @@ public sealed class ForcedClusterTests
     }
 
     [Fact]
-    public void A_learner_is_promoted_by_it()
+    public void Forcing_a_new_cluster_promotes_a_learner()
     {
         using var cluster = new SteppedCluster(founders: 1);
         SteppedMember leader = cluster.Elect();
@@ -77,7 +77,7 @@ public sealed class ForcedClusterTests
     }
 
     [Fact]
-    public void A_member_that_was_removed_cannot()
+    public void A_removed_member_cannot_force_a_new_cluster()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();
@@ -92,7 +92,7 @@ public sealed class ForcedClusterTests
 
     /// <summary>Otherwise an entry that may never have been committed would remove the only survivor.</summary>
     [Fact]
-    public void A_member_whose_removal_is_not_known_to_be_committed_gives_that_up()
+    public void A_forced_member_discards_its_own_uncommitted_removal()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();

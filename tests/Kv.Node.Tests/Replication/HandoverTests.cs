@@ -11,7 +11,7 @@ public sealed class HandoverTests
 
     /// <summary>The writes must complete through messages alone, without any tick.</summary>
     [Fact]
-    public void Writes_through_followers_outlive_a_change_of_leaders_and_are_done_once()
+    public void Forwarded_writes_survive_a_leader_transfer_and_apply_once()
     {
         using var cluster = new SteppedCluster();
         SteppedMember former = cluster.Elect();
@@ -56,7 +56,7 @@ public sealed class HandoverTests
     }
 
     [Fact]
-    public void A_write_through_a_follower_is_done_when_the_transfer_is_given_up()
+    public void A_forwarded_write_commits_when_the_transfer_is_aborted()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();
@@ -77,7 +77,7 @@ public sealed class HandoverTests
     /// <summary>The client gets an error that leaves the outcome open, and the write must never be applied later.
     /// </summary>
     [Fact]
-    public void A_write_that_a_former_leader_holds_for_too_long_is_done_by_nobody()
+    public void A_write_held_too_long_by_a_former_leader_is_dropped()
     {
         using var cluster = new SteppedCluster();
         SteppedMember former = cluster.Elect();

@@ -60,7 +60,7 @@ public sealed class HistoryTests
     /// voters.</summary>
     [Theory]
     [MemberData(nameof(All))]
-    public void Without_files_of_the_membership_a_member_still_knows_the_voters(string version, string name)
+    public void Voters_are_recovered_without_snap_files(string version, string name)
     {
         using TempDirectory unpacked = Fixture.Unpack($"history/{version}-{name}");
         using JsonDocument document = Fixture.Json("history/expected");
@@ -81,7 +81,7 @@ public sealed class HistoryTests
     [InlineData("a")]
     [InlineData("b")]
     [InlineData("c")]
-    public void The_log_says_who_was_promoted(string name)
+    public void Learner_promotions_are_recovered_from_the_WAL(string name)
     {
         using TempDirectory unpacked = Fixture.Unpack("history/promoted-learners");
         using SteppedMember member = Open(new MemberFiles(unpacked[name]));
@@ -108,7 +108,7 @@ public sealed class HistoryTests
     /// <summary>An in-place restore gives a member its original bootstrap ID, even if the old cluster had removed that
     /// ID.</summary>
     [Fact]
-    public void A_member_is_not_removed_by_a_row_of_a_former_cluster()
+    public void A_removal_record_from_a_former_cluster_is_ignored()
     {
         using TempDirectory unpacked = Fixture.Unpack("history/3.5.30-b");
         var files = new MemberFiles(unpacked["b.etcd"]);

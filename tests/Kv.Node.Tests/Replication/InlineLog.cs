@@ -4,12 +4,12 @@ using Kv.Storage.Log;
 namespace Kv.Node.Tests.Replication;
 
 /// <summary>A log lane that writes and syncs each turn at once.</summary>
-internal sealed class InlineLog(TurnWriter writer, Inbox inbox) : ILog
+internal sealed class InlineLog(RaftBatchWriter writer, Inbox inbox) : ILog
 {
     /// <summary>Called before anything is written.</summary>
     public Action Writing { get; set; } = () => { };
 
-    public void Persist(Turn turn)
+    public void Persist(RaftBatch turn)
     {
         Writing();
         writer.Append(turn);

@@ -11,13 +11,13 @@ public sealed class InstallCrashTests
     /// <summary>Crashes at each disk operation in turn. Sometimes the restart crashes too.</summary>
     [Theory]
     [Seeds(3)]
-    public void A_crash_at_any_change_of_the_disk_is_made_up_for(int seed)
+    public void Snapshot_install_recovers_from_a_crash_at_any_disk_operation(int seed)
     {
         var random = new Random(seed);
         int crashes = 0;
         for (int change = 1; change < ChangesMax; change++)
         {
-            using var world = new FallenBehind((seed * ChangesMax) + change);
+            using var world = new LaggingFollowerCluster((seed * ChangesMax) + change);
             world.Miss();
             SimulatedDisk disk = world.Cluster.Disk(world.Id);
             disk.CrashAtOperation = disk.OperationCount + change;
@@ -35,7 +35,7 @@ public sealed class InstallCrashTests
         Assert.InRange(crashes, 10, ChangesMax - 2); // the crashes must hit the install
     }
 
-    private static void Restart(FallenBehind world, Random random)
+    private static void Restart(LaggingFollowerCluster world, Random random)
     {
         SimulatedDisk disk = world.Cluster.Disk(world.Id);
         for (int life = 0; life < 3; life++)

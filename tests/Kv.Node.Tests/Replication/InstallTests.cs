@@ -17,9 +17,9 @@ namespace Kv.Node.Tests.Replication;
 public sealed class InstallTests
 {
     [Fact]
-    public void A_follower_that_is_too_far_behind_is_sent_the_store()
+    public void A_follower_that_is_too_far_behind_receives_a_snapshot()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         world.Miss();
         world.CatchUp();
         Assert.Equal(1, world.Cluster.Network.SnapshotsSent);
@@ -36,9 +36,9 @@ public sealed class InstallTests
     }
 
     [Fact]
-    public void All_parts_of_the_store_come_with_it()
+    public void A_snapshot_carries_all_parts_of_the_store()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         world.Apply(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = 5, TTL = 60 } });
         world.Miss(leader =>
         {
@@ -91,14 +91,14 @@ public sealed class InstallTests
     }
 
     [Fact]
-    public void Reads_under_way_end_in_the_store_they_began_in()
+    public void Running_reads_finish_on_the_old_store()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         StoreParts store = world.Follower.Store;
         world.Follower.Commit();
-        using RangeReply all = store.Kv.Range(Some.Range("key", "kez").ToByteArray(), StoreWorld.Header);
+        using RangeReply all = store.Kv.Range(Some.Range("key", "kez").ToByteArray(), StoreHarness.Header);
         RangeStream stream = store.Kv.OpenStream(Some.Range("key", "kez").ToByteArray(), 1);
-        using (RangeReply part = stream.Next(StoreWorld.Header))
+        using (RangeReply part = stream.Next(StoreHarness.Header))
             Assert.Equal(10, part.KeyCount);
         using ReadTransaction file = store.Backend.BeginRead();
         byte[] before = new byte[file.Bytes];
@@ -106,7 +106,7 @@ public sealed class InstallTests
 
         world.Miss();
         world.CatchUp();
-        RangeResponse old = RangeResponse.Parser.ParseFrom(StoreWorld.Copy(all, 100));
+        RangeResponse old = RangeResponse.Parser.ParseFrom(StoreHarness.Copy(all, 100));
         Assert.Equal(10, old.Count);
         Assert.All(old.Kvs, row => Assert.Equal("old", row.Value.ToStringUtf8()));
         byte[] after = new byte[file.Bytes];
@@ -116,9 +116,9 @@ public sealed class InstallTests
     }
 
     [Fact]
-    public void Watchers_are_told_all_that_happened_meanwhile()
+    public void Watchers_receive_all_events_covered_by_the_snapshot()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         (WatchHub hub, WatchClient client) = Watch(world.Follower);
         long before = world.Follower.Store.Kv.CurrentRevision;
         client.Stream.Create(new WatchCreate(WatchRange.Of("key"u8, "kez"u8)));
@@ -132,9 +132,9 @@ public sealed class InstallTests
     }
 
     [Fact]
-    public void Watchers_whose_past_is_compacted_are_told_so()
+    public void Watchers_at_a_compacted_revision_are_cancelled()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         (WatchHub _, WatchClient client) = Watch(world.Follower);
         client.Stream.Create(new WatchCreate(WatchRange.Of("key"u8, "kez"u8)));
         long next = world.Follower.Store.Kv.CurrentRevision + 1;
@@ -152,9 +152,9 @@ public sealed class InstallTests
 
     /// <summary>The write's outcome is unknown, because its entry may be included in the snapshot.</summary>
     [Fact]
-    public void A_write_that_waits_goes_on_waiting()
+    public void A_pending_write_keeps_waiting_across_a_snapshot_install()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         world.Cluster.Network.Held.Add(MessageType.Append);
         PendingPut put = world.Follower.BeginPut("through", "x");
         world.Cluster.Settle(); // the leader receives the proposal
@@ -167,9 +167,9 @@ public sealed class InstallTests
     }
 
     [Fact]
-    public void The_log_goes_on_from_a_snapshot_that_took_long_to_send()
+    public void Replication_continues_from_the_log_after_a_slow_snapshot()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         world.Miss();
         world.Cluster.Network.Held.Add(MessageType.Snapshot);
         world.Cluster.Network.Heal();
@@ -186,7 +186,7 @@ public sealed class InstallTests
     [Fact]
     public void A_snapshot_that_got_lost_is_sent_again()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         world.Miss();
         world.Cluster.Network.Held.Add(MessageType.Snapshot);
         world.Cluster.Network.Heal();
@@ -200,9 +200,9 @@ public sealed class InstallTests
     }
 
     [Fact]
-    public void What_is_sent_says_of_itself_what_it_is()
+    public void A_sent_snapshot_carries_its_own_metadata()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         world.Leader.Commit();
         using StoreSnapshot sent = world.Leader.Store.Backend.BeginSnapshot();
         Assert.Equal(world.Leader.View.Applied, sent.Index);
@@ -216,7 +216,7 @@ public sealed class InstallTests
     [Fact]
     public void The_membership_of_the_snapshot_is_what_later_changes_build_on()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         world.Miss(leader => AddLearner(world, 4));
         world.CatchUp();
         byte[] moved = MemberJson.Encode(MemberSetup.Member(1) with { PeerUrls = ["http://127.0.0.50:2380"] });
@@ -235,10 +235,10 @@ public sealed class InstallTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_store_that_is_further_than_its_message_says_applies_nothing_twice(bool isOfEtcd34)
+    public void A_snapshot_ahead_of_its_message_applies_no_entry_twice(bool isOfEtcd34)
     {
-        using var world = new FallenBehind();
-        world.Cluster.Network.TakesAsTold = isOfEtcd34;
+        using var world = new LaggingFollowerCluster();
+        world.Cluster.Network.TrustsSnapshotMessage = isOfEtcd34;
         world.Miss();
         ConfState conf = world.Leader.Status.Conf;
         world.Cluster.Network.Held.Add(MessageType.Snapshot);
@@ -256,9 +256,9 @@ public sealed class InstallTests
     /// <summary>The page file is ahead of the index in the snapshot message, and the power fails before the entries in
     /// between reach the WAL.</summary>
     [Fact]
-    public void A_store_that_is_further_than_its_message_says_outlives_a_crash()
+    public void A_snapshot_ahead_of_its_message_survives_a_crash()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         world.Miss();
         ConfState conf = world.Leader.Status.Conf;
         MemoryNetwork network = world.Cluster.Network;
@@ -282,9 +282,9 @@ public sealed class InstallTests
     }
 
     [Fact]
-    public void The_files_of_the_membership_and_the_received_ones_are_kept_in_order()
+    public void Install_leaves_a_valid_snap_file_and_no_received_page_file()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         world.Miss();
         world.CatchUp();
         IReadOnlyList<string> names = world.Cluster.Disk(world.Id).List(SteppedMember.Files.Snapshots);
@@ -299,9 +299,9 @@ public sealed class InstallTests
 
     /// <summary>Otherwise the member would crash when it tried to install the missing page file.</summary>
     [Fact]
-    public void A_snapshot_without_its_page_file_is_passed_over()
+    public void A_snapshot_without_its_page_file_is_ignored()
     {
-        using var world = new FallenBehind();
+        using var world = new LaggingFollowerCluster();
         ulong applied = world.Follower.View.Applied;
         world.Follower.Inbox.Post(ReplicaEvent.Received(new Message
         {
@@ -316,7 +316,7 @@ public sealed class InstallTests
         world.Cluster.AssertEqual();
     }
 
-    private static void AddLearner(FallenBehind world, ulong id)
+    private static void AddLearner(LaggingFollowerCluster world, ulong id)
     {
         byte[] learner = MemberJson.Encode(MemberSetup.Member(id) with { IsLearner = true });
         Assert.Equal(KvError.None, world.Cluster.Change(world.Leader, ConfChangeType.AddLearnerNode, id, learner));

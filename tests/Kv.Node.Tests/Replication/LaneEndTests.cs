@@ -13,12 +13,12 @@ public sealed class LaneEndTests
 
     /// <summary>A cleanly closed WAL ends with a sync marker and has no preallocated next segment.</summary>
     [Fact]
-    public void The_log_is_closed_in_good_order()
+    public void Disposing_the_lane_closes_the_WAL_cleanly()
     {
         using var disk = new SimulatedDisk(new Random(1));
         using var inbox = new Inbox(requestsMax: 1);
         LogWriter log = Begin(disk);
-        var lane = new LogLane(new TurnWriter(log, new SnapshotFiles(disk, Files)), inbox, OnFault);
+        var lane = new LogLane(new RaftBatchWriter(log, new SnapshotFiles(disk, Files)), inbox, OnFault);
         lane.Post(writer => writer.AppendEntry(0, term: 1, index: 1, "a"u8));
         lane.Dispose();
 
@@ -34,7 +34,7 @@ public sealed class LaneEndTests
         using var disk = new SimulatedDisk(new Random(1));
         using var inbox = new Inbox(requestsMax: 1);
         LogWriter log = Begin(disk);
-        var lane = new LogLane(new TurnWriter(log, new SnapshotFiles(disk, Files)), inbox, OnFault);
+        var lane = new LogLane(new RaftBatchWriter(log, new SnapshotFiles(disk, Files)), inbox, OnFault);
         disk.FailNextSync = true;
         lane.Post(writer =>
         {
@@ -48,7 +48,7 @@ public sealed class LaneEndTests
     /// <summary>Each compaction step posts the next one, possibly through another lane. Shutdown must not wait for the
     /// whole chain, and posting to a stopped lane must not throw.</summary>
     [Fact]
-    public void Work_that_begets_work_ends_with_its_lane()
+    public void Work_that_reposts_itself_stops_when_the_lane_is_disposed()
     {
         var lane = new ThreadLane("compaction", OnFault);
         using var begun = new ManualResetEventSlim();

@@ -20,7 +20,7 @@ public sealed class LeadershipTests
     /// <summary>A deposed leader's proposal reaches only its own log and is later overwritten. Its later proposals are
     /// rejected.</summary>
     [Fact]
-    public void What_a_deposed_leader_decides_counts_nowhere()
+    public void A_lease_revocation_by_a_deposed_leader_has_no_effect()
     {
         using var cluster = new SteppedCluster();
         SteppedMember deposed = cluster.Elect();
@@ -44,7 +44,7 @@ public sealed class LeadershipTests
 
     /// <summary>A leader-only proposal fails, whereas an ordinary request would wait for the next leader.</summary>
     [Fact]
-    public void What_a_leader_decides_is_not_kept_for_the_next_one()
+    public void A_leader_only_proposal_is_not_forwarded_to_the_next_leader()
     {
         using var cluster = new SteppedCluster();
         SteppedMember deposed = cluster.Elect();
@@ -64,7 +64,7 @@ public sealed class LeadershipTests
     }
 
     [Fact]
-    public void A_leader_is_sure_that_it_leads_for_a_while_after_the_others_have_said_so()
+    public void Quorum_confirmation_proves_leadership_for_a_limited_time()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();
@@ -90,7 +90,7 @@ public sealed class LeadershipTests
     }
 
     [Fact]
-    public void A_proof_ends_with_the_term()
+    public void A_leadership_proof_expires_with_the_term()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();
@@ -108,7 +108,7 @@ public sealed class LeadershipTests
 
     /// <summary>The removed voter may have acknowledged writes that this member has not applied yet.</summary>
     [Fact]
-    public void Who_remains_of_two_voters_asks_nobody_once_all_is_applied_that_was_committed_by_both()
+    public void The_last_of_two_voters_reads_locally_once_committed_entries_are_applied()
     {
         var self = new NodeId(1);
         var view = new ReplicaView();
@@ -124,12 +124,12 @@ public sealed class LeadershipTests
 
     /// <summary>Otherwise every leader change would reset a long lease's TTL, and it might never expire.</summary>
     [Fact]
-    public void A_new_leader_goes_on_with_what_remained_of_a_long_lease_also_after_a_restart()
+    public void A_new_leader_keeps_the_remaining_TTL_of_a_long_lease_even_after_a_restart()
     {
         using var cluster = new SteppedCluster();
         SteppedMember first = cluster.Elect();
         var time = new ManualTime();
-        LeaseClock clock = Lead(first, time);
+        LeaseExpiryTracker clock = Lead(first, time);
         Grant(cluster, ttl: 3600);
         clock.TakeExpired([]);
         time.Advance(TimeSpan.FromMinutes(5));
@@ -153,16 +153,16 @@ public sealed class LeadershipTests
         Assert.Equal(3300, RemainingAt(again, time));
     }
 
-    private static LeaseClock Lead(SteppedMember member, ManualTime time)
+    private static LeaseExpiryTracker Lead(SteppedMember member, ManualTime time)
     {
-        var clock = new LeaseClock(member.Store.Leases, time, new LeaseClockOptions());
+        var clock = new LeaseExpiryTracker(member.Store.Leases, time, new LeaseExpiryOptions());
         clock.Promote(member.View.Term, TimeSpan.Zero);
         return clock;
     }
 
     private static long RemainingAt(SteppedMember member, ManualTime time)
     {
-        Assert.True(Lead(member, time).TryGetLife(LeaseId, out LeaseLife life));
+        Assert.True(Lead(member, time).TryGetLifetime(LeaseId, out LeaseLifetime life));
         return life.RemainingTtl;
     }
 

@@ -6,7 +6,7 @@ namespace Kv.Node.Tests.Replication;
 public sealed class LogMemoryTests
 {
     [Fact]
-    public void Of_large_entries_fewer_are_kept()
+    public void The_in_memory_log_is_bounded_by_bytes()
     {
         const int LogBytesMax = 10_000;
         const int EntryBytes = 3000; // the byte limit applies before the count limit

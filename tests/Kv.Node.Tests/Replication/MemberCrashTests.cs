@@ -12,7 +12,7 @@ public sealed class MemberCrashTests
     /// </summary>
     [Theory]
     [Seeds(40)]
-    public void What_was_acknowledged_survives_every_crash(int seed)
+    public void Acknowledged_writes_survive_every_crash(int seed)
     {
         var random = new Random(seed);
         using var disk = new SimulatedDisk(random);
@@ -35,7 +35,7 @@ public sealed class MemberCrashTests
     /// <summary>Checks that crashes actually interrupt the workload. Otherwise the test above would prove nothing.
     /// </summary>
     [Fact]
-    public void Crashes_do_fall_into_the_work()
+    public void Injected_crashes_interrupt_the_workload()
     {
         int crashed = 0;
         for (int seed = 1; seed <= 10; seed++)

@@ -32,7 +32,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_member_that_joins_may_start_again_before_it_has_heard_of_anybody()
+    public void A_joining_member_can_restart_before_it_receives_the_log()
     {
         using var cluster = new SteppedCluster();
         SteppedMember leader = cluster.Elect();

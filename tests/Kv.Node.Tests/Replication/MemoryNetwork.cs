@@ -28,7 +28,7 @@ internal sealed class MemoryNetwork
 
     /// <summary>Trusts the snapshot message without inspecting the page file. This mimics etcd 3.4 page files, which do
     /// not identify their last entry.</summary>
-    public bool TakesAsTold { get; set; }
+    public bool TrustsSnapshotMessage { get; set; }
 
     public INetwork For(ulong id) => new Port(this, new NodeId(id));
 
@@ -101,7 +101,7 @@ internal sealed class MemoryNetwork
         to.Disk.Rename(unfinished, SteppedMember.Files.ReceivedPageFile(index));
         to.Disk.SyncDirectory(SteppedMember.Files.Snapshots);
         Message? admitted = message;
-        if (!TakesAsTold)
+        if (!TrustsSnapshotMessage)
             Assert.True(new SnapshotFiles(to.Disk, SteppedMember.Files).TryAdmit(message, out admitted, out _));
         to.Member.Inbox.Post(ReplicaEvent.ReceivedSnapshot(admitted!));
     }

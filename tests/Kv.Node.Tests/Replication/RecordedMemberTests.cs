@@ -30,7 +30,7 @@ public sealed class RecordedMemberTests
 
     [Theory]
     [MemberData(nameof(All))]
-    public void A_member_of_etcd_opens_as_it_was(string archive)
+    public void An_etcd_member_opens_with_its_recorded_state(string archive)
     {
         using var recorded = RecordedMember.Of(archive);
         using TempDirectory unpacked = Fixture.Unpack(archive);
@@ -64,7 +64,7 @@ public sealed class RecordedMemberTests
     /// exactly once.</summary>
     [Theory]
     [Seeds(8)]
-    public void A_page_file_of_any_age_is_brought_up_from_the_log(int seed)
+    public void A_page_file_of_any_age_catches_up_from_the_WAL(int seed)
     {
         const string Archive = "3.5.30-cluster-m2";
         const int Founders = 3;
@@ -119,7 +119,7 @@ public sealed class RecordedMemberTests
     [InlineData("3.5.30-cluster-m1", 4)]
     [InlineData("3.5.30-clean", 2)]
     [InlineData("3.6.13-clean", 0)]
-    public void Old_members_log_requests_to_the_store_of_version_2(string archive, int atLeast)
+    public void WALs_of_old_etcd_versions_contain_v2_requests(string archive, int atLeast)
     {
         using TempDirectory unpacked = Fixture.Unpack(archive);
         LogContents log = LogReader.Read(Disk, unpacked["m1.etcd/member/wal"], default);

@@ -7,13 +7,13 @@ public sealed class SlowMemberTests
     private const int MissedPuts = 60;
 
     [Fact]
-    public void It_is_brought_up_by_the_log()
+    public void A_slow_member_catches_up_from_the_log()
     {
         Assert.Equal(0, SnapshotsAfter(valueBytes: 10));
     }
 
     [Fact]
-    public void The_log_is_not_kept_for_it_at_any_price()
+    public void A_slow_member_gets_a_snapshot_beyond_the_log_size_limit()
     {
         Assert.Equal(1, SnapshotsAfter(valueBytes: SteppedMember.SlowMemberBytesMax / (MissedPuts / 2)));
     }

@@ -36,9 +36,9 @@ internal sealed class SteppedMember : IDisposable
         _log = opened.Writer;
         Opened = opened;
         var lane = new InlineLane();
-        Store = WholeStore.Open(backend, lane, Tokens, ttlMin: 1);
+        Store = TestStoreFactory.Open(backend, lane, Tokens, ttlMin: 1);
         var snapshots = new SnapshotFiles(disk, files);
-        var log = new InlineLog(new TurnWriter(opened.Writer, snapshots), Inbox);
+        var log = new InlineLog(new RaftBatchWriter(opened.Writer, snapshots), Inbox);
         var kept = new CheckpointOptions(setup.SnapshotEntries, SegmentsMax: 2, SnapFilesMax: 2)
         {
             BytesMax = setup.LogBytesMax,
@@ -118,7 +118,7 @@ internal sealed class SteppedMember : IDisposable
         });
         OpenedLog opened = MemberLog.Open(disk, Files, summary, backend, LogOptions);
         if (setup.IsForced)
-            opened = ForcedCluster.Make(opened, new MemberBook(backend), ["http://127.0.0.99:2380"]);
+            opened = ForcedCluster.Make(opened, new MembershipStore(backend), ["http://127.0.0.99:2380"]);
         return new SteppedMember(disk, Files, setup, backend, opened);
     }
 
@@ -183,7 +183,7 @@ internal sealed class SteppedMember : IDisposable
     public Task<KvError> Decide(InternalRaftRequest request, ulong term)
     {
         request.Header = new RequestHeader { ID = _proposer.NextId() };
-        return _proposer.ProposeFirst(_proposer.Rent(), request.ToByteArray(), onlyInTerm: term).AsTask();
+        return _proposer.ProposePriority(_proposer.Rent(), request.ToByteArray(), onlyInTerm: term).AsTask();
     }
 
     public ConfProposal BeginChange(ConfChangeType type, ulong member, byte[] context)

@@ -7,7 +7,7 @@ namespace Kv.Node.Tests.Replication;
 /// </summary>
 public sealed class SurplusLearnerTests : IDisposable
 {
-    private readonly FallenBehind _world = new();
+    private readonly LaggingFollowerCluster _world = new();
 
     public SurplusLearnerTests()
     {

@@ -17,7 +17,7 @@ public sealed class TickScheduleTests
     }
 
     [Fact]
-    public void One_tick_stands_for_all_that_were_missed()
+    public void Missed_ticks_are_coalesced_into_one()
     {
         var ticks = new TickSchedule(start: 0, Interval);
         Assert.False(ticks.TryTake(99));

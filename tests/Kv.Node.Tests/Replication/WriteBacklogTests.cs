@@ -12,7 +12,7 @@ public sealed class WriteBacklogTests
     private readonly ManualTime _time = new();
 
     [Fact]
-    public void As_many_may_wait_as_come_through_in_time()
+    public void The_backlog_limit_follows_the_measured_throughput()
     {
         var backlog = new WriteBacklog(Patience, _time);
         Assert.Equal(WriteBacklog.AlwaysMax, backlog.WaitingMax);
@@ -26,7 +26,7 @@ public sealed class WriteBacklogTests
     }
 
     [Fact]
-    public void Few_may_always_wait()
+    public void The_backlog_limit_has_a_minimum()
     {
         var backlog = new WriteBacklog(Patience, _time);
         ComeThrough(backlog, count: 256, TimeSpan.FromSeconds(100));
@@ -34,7 +34,7 @@ public sealed class WriteBacklogTests
     }
 
     [Fact]
-    public void A_slow_moment_is_not_taken_for_the_rule_but_a_slow_while_is()
+    public void Only_a_sustained_slowdown_lowers_the_limit()
     {
         var backlog = new WriteBacklog(Patience, _time);
         ComeThrough(backlog, count: 25_600, TimeSpan.FromSeconds(1));
@@ -46,7 +46,7 @@ public sealed class WriteBacklogTests
     }
 
     [Fact]
-    public void Outcomes_that_are_told_all_at_once_are_not_taken_for_speed()
+    public void A_burst_of_completions_does_not_raise_the_limit()
     {
         var backlog = new WriteBacklog(Patience, _time);
         ComeThrough(backlog, count: 2560, TimeSpan.FromSeconds(1));
@@ -55,7 +55,7 @@ public sealed class WriteBacklogTests
     }
 
     [Fact]
-    public void The_log_is_busy_while_many_wait_and_some_come_through()
+    public void The_backlog_is_busy_while_many_writes_wait_and_some_complete()
     {
         var backlog = new WriteBacklog(Patience, _time);
         ComeThrough(backlog, count: 256, TimeSpan.FromSeconds(1));
@@ -75,7 +75,7 @@ public sealed class WriteBacklogTests
     }
 
     [Fact]
-    public async Task Only_who_is_first_in_line_is_taken_when_as_many_wait_as_may()
+    public async Task A_full_backlog_accepts_only_priority_writes()
     {
         using var inbox = new Inbox(requestsMax: 1);
         var proposer = new Proposer(inbox, new RequestIds(1, _time.GetUtcNow()), new ReplicaView(), 100)
@@ -90,7 +90,7 @@ public sealed class WriteBacklogTests
         Assert.Equal(2, proposer.Backlog.Refused);
 
         Proposal first = proposer.Rent();
-        ValueTask<KvError> urgent = proposer.ProposeFirst(first, new byte[10]);
+        ValueTask<KvError> urgent = proposer.ProposePriority(first, new byte[10]);
         Assert.False(outcome.IsCompleted);
         Assert.False(urgent.IsCompleted);
         long waiting = proposer.Backlog.Waiting;
@@ -100,7 +100,7 @@ public sealed class WriteBacklogTests
     }
 
     [Fact]
-    public void Requests_do_not_keep_messages_of_peers_out_nor_those_requests()
+    public void Client_requests_and_peer_messages_have_separate_limits()
     {
         using var inbox = new Inbox(requestsMax: 2);
         for (int count = 0; count < 2; count++)

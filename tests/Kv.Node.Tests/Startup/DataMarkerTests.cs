@@ -8,7 +8,7 @@ public sealed class DataMarkerTests : IDisposable
     private readonly TempDirectory _folder = new();
 
     [Fact]
-    public void A_member_without_data_starts_the_first_time_and_never_again()
+    public void Starting_without_data_is_refused_once_the_marker_exists()
     {
         string marker = _folder["marker"];
 
@@ -22,7 +22,7 @@ public sealed class DataMarkerTests : IDisposable
     }
 
     [Fact]
-    public void Without_a_marker_nothing_is_asked_and_nothing_is_left()
+    public void Without_a_marker_path_nothing_is_checked_or_written()
     {
         DataMarker.RequireNone(path: null, "/data");
         DataMarker.Leave(path: null);
@@ -31,7 +31,7 @@ public sealed class DataMarkerTests : IDisposable
     }
 
     [Fact]
-    public void A_marker_that_cannot_be_left_is_told() =>
+    public void An_unwritable_marker_throws() =>
         Assert.ThrowsAny<IOException>(() => DataMarker.Leave(_folder["missing/marker"]));
 
     public void Dispose() => _folder.Dispose();

@@ -13,8 +13,8 @@ public sealed class BackendTests
     public void Buckets_show_what_was_put_last(int seed)
     {
         var random = new Random(seed);
-        using SimulatedDisk disk = StoreWorld.MakeDisk(seed);
-        using var world = new StoreWorld(disk);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
+        using var world = new StoreHarness(disk);
         var model = new SortedDictionary<string, string>(StringComparer.Ordinal);
         for (int step = 0; step < 100; step++)
         {
@@ -41,9 +41,9 @@ public sealed class BackendTests
     }
 
     [Fact]
-    public void A_batch_is_committed_when_its_time_has_come()
+    public void A_batch_is_committed_after_the_batch_interval()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         world.Put("a");
         world.Backend.Tick(TimeSpan.FromMilliseconds(100));
         Assert.Equal(1, world.CommitLane.Count);
@@ -63,7 +63,7 @@ public sealed class BackendTests
     [Fact]
     public void A_batch_is_committed_when_it_is_large()
     {
-        using var world = new StoreWorld(); // its batch limit is 100 operations
+        using var world = new StoreHarness(); // its batch limit is 100 operations
         for (int number = 0; number < 100; number++)
             world.Put($"{number}");
         Assert.Equal(1, world.CommitLane.Count);
@@ -73,7 +73,7 @@ public sealed class BackendTests
     [Fact]
     public void Batches_do_not_pile_up()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         for (int number = 0; number < 1000; number++)
             world.Put($"{number}");
         Assert.Equal(2, world.CommitLane.Count);
@@ -85,10 +85,10 @@ public sealed class BackendTests
     /// <summary>Commit requests that arrive during a slow commit, for example from Hash calls, must share the next
     /// commit. A row's location has too few bits to distinguish hundreds of pending batches.</summary>
     [Fact]
-    public void Commits_that_are_wanted_do_not_pile_up_either()
+    public void Requested_commits_are_coalesced()
     {
         const int Wanted = 300;
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         int told = 0;
         for (int number = 0; number < Wanted; number++)
         {
@@ -106,9 +106,9 @@ public sealed class BackendTests
     }
 
     [Fact]
-    public void An_entry_is_never_parted()
+    public void An_entry_is_never_split_across_commits()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         for (int number = 0; number < 99; number++)
             world.Put($"{number}");
         world.Apply(Some.Txn(Some.Puts(50)));
@@ -129,9 +129,9 @@ public sealed class BackendTests
     [Fact]
     public void Applying_waits_when_committing_is_far_behind()
     {
-        using SimulatedDisk disk = StoreWorld.MakeDisk(1);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(1);
         using var lane = new TestLane();
-        using var backend = Backend.Open(disk, StoreWorld.Path, new BackendOptions
+        using var backend = Backend.Open(disk, StoreHarness.Path, new BackendOptions
         {
             CommitLane = lane,
             BatchOperationsMax = 1,
@@ -167,7 +167,7 @@ public sealed class BackendTests
     [Fact]
     public void The_file_gets_shorter_when_asked()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         for (int number = 0; number < 300; number++)
             world.Put("key", new string('x', 5000));
         world.Apply(new Etcdserverpb.CompactionRequest { Revision = world.Store.CurrentRevision });

@@ -9,9 +9,9 @@ namespace Kv.Node.Tests.Store;
 public sealed class CompactionTests
 {
     [Fact]
-    public void Rows_that_nothing_shows_leave_the_page_file()
+    public void Superseded_revisions_are_deleted_from_the_page_file()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         world.Put("a", "1"); // revision 2
         world.Put("b", "1"); // revision 3
         world.Put("a", "2"); // revision 4
@@ -28,9 +28,9 @@ public sealed class CompactionTests
 
     /// <summary>No row may be deleted until the compact revision has been committed to the page file.</summary>
     [Fact]
-    public void Nothing_is_deleted_before_the_decision_is_durable()
+    public void Nothing_is_deleted_before_the_compact_revision_is_durable()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         world.Put("a", "1");
         world.Put("a", "2");
         world.Backend.ForceCommit();
@@ -44,9 +44,9 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void What_was_not_finished_is_finished_after_a_restart()
+    public void An_interrupted_compaction_resumes_after_a_restart()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         for (int count = 0; count < 20; count++)
             world.Put("a", $"{count}");
         world.Apply(new CompactionRequest { Revision = 20 });
@@ -61,9 +61,9 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void A_finished_compaction_says_so()
+    public void A_finished_compaction_invokes_its_callback()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         world.Put("a", "1");
         world.Put("a", "2");
         bool isFinished = false;
@@ -74,9 +74,9 @@ public sealed class CompactionTests
 
     /// <summary>Compaction deletes 10,000 rows at a time, to keep commits small.</summary>
     [Fact]
-    public void Many_dead_rows_leave_in_several_commits()
+    public void A_large_compaction_uses_several_commits()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         for (int count = 0; count < 25_000; count++)
         {
             world.Put("a", "v");
@@ -108,20 +108,20 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void A_read_that_has_begun_keeps_what_it_needs()
+    public void A_running_read_is_unaffected_by_compaction()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         for (int number = 0; number < 500; number++)
             world.Put($"k{number:d3}", "old");
         var request = new RangeRequest { Key = "k".Bytes(), RangeEnd = "l".Bytes() };
-        using RangeReply reply = world.Store.Range(request.ToByteArray(), StoreWorld.Header);
+        using RangeReply reply = world.Store.Range(request.ToByteArray(), StoreHarness.Header);
         for (int number = 0; number < 500; number++)
             world.Put($"k{number:d3}", "new");
         world.Apply(new CompactionRequest { Revision = world.Store.CurrentRevision });
         world.Settle();
         Assert.Equal(500, RowCount(world));
 
-        RangeResponse copied = RangeResponse.Parser.ParseFrom(StoreWorld.Copy(reply, 100));
+        RangeResponse copied = RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 100));
         Assert.Equal(500, copied.Kvs.Count);
         Assert.All(copied.Kvs, keyValue => Assert.Equal("old", keyValue.Value.ToStringUtf8()));
     }
@@ -129,9 +129,9 @@ public sealed class CompactionTests
     /// <summary>A read scans the index in several steps, and compaction must not change the index between them.
     /// </summary>
     [Fact]
-    public void The_index_forgets_nothing_while_a_read_goes_on_that_began_before()
+    public void Index_compaction_waits_for_older_reads()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         var space = new KeySpace(world.Backend) { Current = 3 };
         space.Index.Put("a"u8, new Revision(2, 0));
         space.Index.Put("a"u8, new Revision(3, 0));
@@ -155,9 +155,9 @@ public sealed class CompactionTests
 
     /// <summary>History is read from a read transaction, which still sees rows that a compaction deletes.</summary>
     [Fact]
-    public void A_look_into_the_past_goes_on_through_a_compaction()
+    public void A_history_read_continues_through_a_compaction()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         world.Put("a", "old");
         world.Put("a", "new");
         var sink = new PausingSink(() =>
@@ -173,7 +173,7 @@ public sealed class CompactionTests
 
     [Theory]
     [Seeds(20)]
-    public void Drained_means_that_no_older_read_goes_on(int seed)
+    public void Draining_ends_when_all_older_reads_have_finished(int seed)
     {
         var random = new Random(seed);
         var epochs = new ReadEpochs();
@@ -213,7 +213,7 @@ public sealed class CompactionTests
         Assert.NotEqual(0, drains);
     }
 
-    private static string Rows(StoreWorld world)
+    private static string Rows(StoreHarness world)
     {
         var rows = new List<string>();
         using ReadTransaction read = world.Backend.BeginRead();
@@ -228,9 +228,9 @@ public sealed class CompactionTests
         return string.Join(' ', rows);
     }
 
-    private static int RowCount(StoreWorld world) => Rows(world).Count(letter => letter == ' ') + 1;
+    private static int RowCount(StoreHarness world) => Rows(world).Count(letter => letter == ' ') + 1;
 
-    private static string Finished(StoreWorld world)
+    private static string Finished(StoreHarness world)
     {
         world.Backend.TryGet(StoreBucket.Meta, "finishedCompactRev"u8, out byte[] value);
         Revision.TryDecode(value, out Revision revision, out _);

@@ -95,7 +95,7 @@ public sealed class DamagedRowTests
 
     [Theory]
     [MemberData(nameof(Rows))]
-    public void A_row_that_cannot_be_is_told_with_its_place_and_a_remedy(
+    public void An_invalid_row_is_reported_with_its_location_and_a_remedy(
         StoreBucket bucket, byte[] key, byte[] value, string? finding)
     {
         using var disk = new BackendOnDisk();
@@ -122,7 +122,7 @@ public sealed class DamagedRowTests
     /// reported as corrupt.</summary>
     [Theory]
     [Seeds(4)]
-    public void No_damage_of_a_row_surprises_its_reader(int seed)
+    public void Damaged_rows_cause_no_unexpected_exception(int seed)
     {
         var random = new Random(seed);
         using var disk = BackendOnDisk.OfFixture("3.7.1-cluster-m1");
@@ -186,11 +186,11 @@ public sealed class DamagedRowTests
 
     private static void OpenBooks(Backend backend)
     {
-        var leases = new LeaseBook(backend, ttlMin: 1);
+        var leases = new LeaseStore(backend, ttlMin: 1);
         _ = MvccStore.Open(backend, leases, new ManualLane());
-        _ = new AlarmBook(backend);
-        _ = new MemberBook(backend);
-        _ = new AuthBook(backend);
+        _ = new AlarmStore(backend);
+        _ = new MembershipStore(backend);
+        _ = new AuthStore(backend);
         _ = ConfStates.AtApplied(NoLog(default), [], backend, applied: 0);
 
         // As in etcd 3.4 data, the snapshot record has no ConfState.

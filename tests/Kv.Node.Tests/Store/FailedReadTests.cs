@@ -12,11 +12,11 @@ public sealed class FailedReadTests
 {
     private static readonly (string Name, Action<MvccStore> Read)[] Reads =
     [
-        ("one key", store => store.Range(Some.Range("a").ToByteArray(), StoreWorld.Header)),
-        ("a range", store => store.Range(Some.Range("a", "c").ToByteArray(), StoreWorld.Header)),
-        ("a stream", store => store.OpenStream(Some.Range("a", "c").ToByteArray(), 1000).Next(StoreWorld.Header)),
+        ("one key", store => store.Range(Some.Range("a").ToByteArray(), StoreHarness.Header)),
+        ("a range", store => store.Range(Some.Range("a", "c").ToByteArray(), StoreHarness.Header)),
+        ("a stream", store => store.OpenStream(Some.Range("a", "c").ToByteArray(), 1000).Next(StoreHarness.Header)),
         ("a transaction", store => store.ReadTxn(
-            Some.Txn(["=b", "=a"]).ToByteArray(), StoreWorld.Header, new ArrayBufferWriter<byte>(), out _)),
+            Some.Txn(["=b", "=a"]).ToByteArray(), StoreHarness.Header, new ArrayBufferWriter<byte>(), out _)),
         ("a key of the past", store => store.TryGetAt("a"u8, 2, out _)),
         ("history", store => store.ReadChanges(2, 10, 1000, new FailingSink())),
     ];
@@ -25,9 +25,9 @@ public sealed class FailedReadTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_read_that_fails_keeps_nobody_waiting(string name)
+    public void A_failed_read_releases_its_transaction(string name)
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         world.Put("a"); // revision 2
         world.Put("b"); // revision 3
         world.Settle();

@@ -25,7 +25,7 @@ public sealed class FixtureStoreTests
 
     [Theory]
     [MemberData(nameof(Members))]
-    public void A_member_of_etcd_is_read_as_it_was(string archive)
+    public void An_etcd_data_directory_reads_as_recorded(string archive)
     {
         using var recorded = RecordedMember.Of(archive);
         using TempDirectory unpacked = Fixture.Unpack(archive);
@@ -46,7 +46,7 @@ public sealed class FixtureStoreTests
 
     [Theory]
     [MemberData(nameof(Snapshots))]
-    public void A_snapshot_of_etcd_is_read_as_it_was(string version)
+    public void An_etcd_snapshot_reads_as_recorded(string version)
     {
         using TempDirectory unpacked = Fixture.Decompress($"{version}-snapshot.db");
         using var world = new World(unpacked[$"{version}-snapshot.db"]);
@@ -63,7 +63,7 @@ public sealed class FixtureStoreTests
     /// restart.</summary>
     [Theory]
     [MemberData(nameof(Snapshots))]
-    public void A_member_of_etcd_goes_on_with_us(string version)
+    public void An_etcd_store_accepts_further_writes(string version)
     {
         using TempDirectory unpacked = Fixture.Unpack($"{version}-clean");
         string path = unpacked["m1.etcd/member/snap/db"];
@@ -104,7 +104,7 @@ public sealed class FixtureStoreTests
             Store = MvccStore.Open(Backend, Leases, _lane);
         }
 
-        public SomeLeases Leases { get; } = new();
+        public FakeLeases Leases { get; } = new();
 
         public Backend Backend { get; }
 

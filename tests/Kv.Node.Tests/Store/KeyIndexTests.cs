@@ -10,10 +10,10 @@ public sealed class KeyIndexTests
     /// compactions.</summary>
     [Theory]
     [Seeds(15)]
-    public void Knows_what_the_model_knows(int seed)
+    public void The_index_matches_the_model(int seed)
     {
         var random = new Random(seed);
-        var world = new KeyIndexWorld(random, keys: random.Next(1, 1500));
+        var world = new KeyIndexHarness(random, keys: random.Next(1, 1500));
         int steps = random.Next(10, 3000);
         for (int step = 0; step < steps; step++)
             world.Change();
@@ -49,7 +49,7 @@ public sealed class KeyIndexTests
         index.Put("k"u8, new Revision(2, 0));
         index.Delete("k"u8, new Revision(3, 0));
         index.Put("k"u8, new Revision(3, 1));
-        KeyIndexWorld.CompactAll(index, 3);
+        KeyIndexHarness.CompactAll(index, 3);
 
         Assert.True(index.TryGet("k"u8, 3, out KeyState state));
         Assert.Equal(new KeyState(new Revision(3, 1), Created: 3, Version: 1), state);
@@ -58,7 +58,7 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
-    public void A_million_keys_take_less_than_a_hundred_bytes_each_beyond_themselves()
+    public void Index_overhead_is_at_most_sixty_bytes_per_key()
     {
         const int Count = 100_000; // a tenth is enough: the cost per key is the same
         var random = new Random(1);
@@ -98,7 +98,7 @@ public sealed class KeyIndexTests
                 index.Put("k"u8, new Revision(main, 0));
         }
 
-        KeyIndexWorld.CompactAll(index, revision);
+        KeyIndexHarness.CompactAll(index, revision);
         return string.Join(' ', Enumerable.Range(1, 5).Where(main => index.Contains("k"u8, new Revision(main, 0))));
     }
 }

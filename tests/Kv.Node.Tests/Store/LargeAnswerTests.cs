@@ -18,10 +18,10 @@ public sealed class LargeAnswerTests
     ];
 
     [Fact]
-    public void A_write_is_done_whatever_the_size_of_its_answer()
+    public void A_write_is_applied_even_if_its_response_is_too_large()
     {
-        using StoreWorld asked = Fill();
-        using StoreWorld other = Fill();
+        using StoreHarness asked = Fill();
+        using StoreHarness other = Fill();
         asked.Store.AnswerBytesMax = 900;
         foreach (IMessage write in Writes)
         {
@@ -38,25 +38,25 @@ public sealed class LargeAnswerTests
     }
 
     [Fact]
-    public void A_transaction_that_only_reads_is_refused()
+    public void A_read_only_transaction_with_an_oversized_response_is_rejected()
     {
-        using StoreWorld world = Fill();
+        using StoreHarness world = Fill();
         world.Store.AnswerBytesMax = 900;
         var buffer = new ArrayBufferWriter<byte>();
         byte[] request = Some.Txn(["=k l"]).ToByteArray();
-        Assert.Equal(KvError.AnswerTooLarge, world.Store.ReadTxn(request, StoreWorld.Header, buffer, out _));
+        Assert.Equal(KvError.AnswerTooLarge, world.Store.ReadTxn(request, StoreHarness.Header, buffer, out _));
         Assert.Equal(0, buffer.WrittenCount);
     }
 
-    private static StoreWorld Fill()
+    private static StoreHarness Fill()
     {
-        var world = new StoreWorld();
+        var world = new StoreHarness();
         for (int number = 0; number < 20; number++)
             world.Put($"k{number:d2}", new string('v', 100));
         return world;
     }
 
-    private static uint Hash(StoreWorld world)
+    private static uint Hash(StoreHarness world)
     {
         Assert.Equal(KvError.None, world.Store.HashKv(0, out KeyValueHash hash));
         return hash.Hash;

@@ -11,11 +11,11 @@ public sealed class MvccModelTests
     /// in between. Responses and errors must match.</summary>
     [Theory]
     [Seeds(60)]
-    public void Answers_like_a_list_of_everything(int seed)
+    public void Responses_match_a_naive_model(int seed)
     {
         var random = new Random(seed);
-        using SimulatedDisk disk = StoreWorld.MakeDisk(seed);
-        using var world = new StoreWorld(disk);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
+        using var world = new StoreHarness(disk);
         world.Leases.Known.Add(RandomRequests.Lease);
         var model = new NaiveStore { Leases = { RandomRequests.Lease } };
         var requests = new RandomRequests(random, keys: random.Next(1, 40));
@@ -38,7 +38,7 @@ public sealed class MvccModelTests
         }
     }
 
-    private static void CheckRange(StoreWorld world, NaiveStore model, RangeRequest request, Random random)
+    private static void CheckRange(StoreHarness world, NaiveStore model, RangeRequest request, Random random)
     {
         (KvError expected, RangeResponse? expectedReply) = model.Range(request);
         (KvError actual, RangeResponse? reply) = world.Range(request, pieceBytes: random.Next(1, 100));
@@ -46,7 +46,7 @@ public sealed class MvccModelTests
         Assert.True(Equals(expectedReply, reply), $"{request}:\nexpected {expectedReply}\ngot      {reply}");
     }
 
-    private static void LetTimePass(StoreWorld world, Random random)
+    private static void LetTimePass(StoreHarness world, Random random)
     {
         switch (random.Next(12))
         {

@@ -68,9 +68,9 @@ internal sealed class NaiveStore
 
     private static void Fill(ResponseHeader header)
     {
-        header.ClusterId = StoreWorld.Header.ClusterId;
-        header.MemberId = StoreWorld.Header.MemberId;
-        header.RaftTerm = StoreWorld.Header.RaftTerm;
+        header.ClusterId = StoreHarness.Header.ClusterId;
+        header.MemberId = StoreHarness.Header.MemberId;
+        header.RaftTerm = StoreHarness.Header.RaftTerm;
     }
 
     private static ResponseHeader HeaderOf(IMessage reply) => reply switch

@@ -47,7 +47,7 @@ public sealed class PackedKeysTests
 
     [Theory]
     [Seeds(40)]
-    public void A_separator_parts_what_is_left_of_it_from_what_is_right(int seed)
+    public void A_separator_sorts_between_adjacent_keys(int seed)
     {
         var random = new Random(seed);
         byte[][] pair = [KeyModel.RandomKey(random), KeyModel.RandomKey(random)];

@@ -11,11 +11,11 @@ public sealed class RangeStreamTests
     /// the header's revision, so a client that lists and then watches from the next revision misses nothing.</summary>
     [Theory]
     [Seeds(40)]
-    public void Messages_add_up_to_the_answer(int seed)
+    public void Streamed_messages_merge_into_the_full_range_response(int seed)
     {
         var random = new Random(seed);
-        using SimulatedDisk disk = StoreWorld.MakeDisk(seed);
-        using var world = new StoreWorld(disk);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
+        using var world = new StoreHarness(disk);
         for (int number = 0; number < 300; number++)
             world.Put($"k{random.Next(200)}", new string('v', random.Next(100)));
         var request = new RangeRequest
@@ -34,8 +34,8 @@ public sealed class RangeStreamTests
         int messages = 0;
         while (!stream.IsDone)
         {
-            using RangeReply reply = stream.Next(StoreWorld.Header);
-            RangeResponse part = RangeStreamResponse.Parser.ParseFrom(StoreWorld.Copy(reply, 77)).RangeResponse;
+            using RangeReply reply = stream.Next(StoreHarness.Header);
+            RangeResponse part = RangeStreamResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 77)).RangeResponse;
             Assert.Equal(stream.IsDone, part.Header is not null);
             Assert.True(stream.IsDone || (!part.More && part.Count == 0));
             all.MergeFrom(part);
@@ -50,18 +50,18 @@ public sealed class RangeStreamTests
 
     /// <summary>A key's immediate successor is the same key with a zero byte appended.</summary>
     [Fact]
-    public void Keys_right_behind_each_other_are_all_given()
+    public void Adjacent_keys_are_not_skipped()
     {
         const int Keys = 100;
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         for (int zeros = 0; zeros < Keys; zeros++)
             world.Put("k" + new string('\0', zeros));
         RangeStream stream = world.Store.OpenStream(Some.Range("k", "l").ToByteArray(), 1000);
         var lengths = new List<int>();
         while (!stream.IsDone)
         {
-            using RangeReply reply = stream.Next(StoreWorld.Header);
-            RangeResponse part = RangeStreamResponse.Parser.ParseFrom(StoreWorld.Copy(reply, 77)).RangeResponse;
+            using RangeReply reply = stream.Next(StoreHarness.Header);
+            RangeResponse part = RangeStreamResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 77)).RangeResponse;
             lengths.AddRange(part.Kvs.Select(found => found.Key.Length));
         }
 
@@ -71,16 +71,16 @@ public sealed class RangeStreamTests
     [Fact]
     public void A_stream_ends_when_its_revision_is_compacted()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         for (int number = 0; number < 100; number++)
             world.Put($"k{number}");
         RangeStream stream = world.Store.OpenStream(Some.Range("k", "l").ToByteArray(), 1000);
-        using (RangeReply first = stream.Next(StoreWorld.Header))
+        using (RangeReply first = stream.Next(StoreHarness.Header))
             Assert.Equal(KvError.None, first.Error);
         world.Put("k");
         world.Apply(new CompactionRequest { Revision = world.Store.CurrentRevision });
 
-        using RangeReply second = stream.Next(StoreWorld.Header);
+        using RangeReply second = stream.Next(StoreHarness.Header);
         Assert.Equal(KvError.Compacted, second.Error);
         Assert.True(stream.IsDone);
     }

@@ -81,7 +81,7 @@ internal sealed class RecordedMember : IDisposable
         var request = new RangeRequest { Key = "\0".Bytes(), RangeEnd = "\0".Bytes(), Revision = revision };
         using RangeReply reply = store.Range(request.ToByteArray(), default);
         Assert.Equal(KvError.None, reply.Error);
-        return RangeResponse.Parser.ParseFrom(StoreWorld.Copy(reply, 1000));
+        return RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 1000));
     }
 
     public void Dispose() => _document.Dispose();
@@ -167,7 +167,7 @@ internal sealed class RecordedMember : IDisposable
                 .Single(told => told.GetProperty("revision").GetInt64() == revision)
             : null;
 
-    private void CheckLeases(LeaseBook leases)
+    private void CheckLeases(LeaseStore leases)
     {
         JsonElement[] told = [.. _told.GetProperty("leases").EnumerateArray()];
         Assert.Equal(told.Length, leases.Count);
@@ -183,7 +183,7 @@ internal sealed class RecordedMember : IDisposable
         }
     }
 
-    private void CheckMembers(MemberBook book) => Assert.Equal(
+    private void CheckMembers(MembershipStore book) => Assert.Equal(
         Members.Select(one =>
             $"{Id(one.GetProperty("ID")):x} {Text(one, "name")} {IsLearner(one)} {List(one, "peerURLs")} "
             + List(one, "clientURLs")),
@@ -191,7 +191,7 @@ internal sealed class RecordedMember : IDisposable
             $"{one.Id:x} {one.Name} {one.IsLearner} {string.Join(' ', one.PeerUrls)} "
             + string.Join(' ', one.ClientUrls)));
 
-    private void CheckAuth(AuthBook auth)
+    private void CheckAuth(AuthStore auth)
     {
         if (_told.TryGetProperty("auth", out JsonElement state))
         {
@@ -207,22 +207,22 @@ internal sealed class RecordedMember : IDisposable
             auth.RoleNames.Select(name => Describe(auth, name)));
     }
 
-    private static string Roles(AuthBook auth, string userName) =>
+    private static string Roles(AuthStore auth, string userName) =>
         auth.TryGetUser(userName, out User? user) ? string.Join(' ', user.Roles) : "";
 
     // etcd 3.7 reports a permission for the root role that is not actually stored.
-    private static string Describe(JsonElement role) => Text(role, "name") == AuthBook.Root
-        ? AuthBook.Root
+    private static string Describe(JsonElement role) => Text(role, "name") == AuthStore.Root
+        ? AuthStore.Root
         : $"{Text(role, "name")}: " + string.Join(' ', role.GetProperty("perms").EnumerateArray().Select(held =>
             $"{(Text(held, "permType") is { Length: > 0 } kind ? kind : "READ")} "
             + $"{Text(held, "key")}-{Text(held, "range_end")}"));
 
-    private static string Describe(AuthBook auth, string roleName) => roleName == AuthBook.Root
-        ? AuthBook.Root
+    private static string Describe(AuthStore auth, string roleName) => roleName == AuthStore.Root
+        ? AuthStore.Root
         : $"{roleName}: " + string.Join(' ', Held(auth, roleName).Select(held =>
             $"{held.PermType.ToString().ToUpperInvariant()} {held.Key.ToBase64()}-{held.RangeEnd.ToBase64()}"));
 
-    private static RepeatedField<Permission> Held(AuthBook auth, string roleName) =>
+    private static RepeatedField<Permission> Held(AuthStore auth, string roleName) =>
         auth.TryGetRole(roleName, out Role? role) ? role.KeyPermission : [];
 
     private static string DescribeKeyValue(JsonElement keyValue)

@@ -71,7 +71,7 @@ public sealed class RequestChecksTests
 
     [Theory]
     [MemberData(nameof(Requests))]
-    public void Are_accepted_or_refused(string rule, IMessage request, KvError expected)
+    public void Each_validation_rule_returns_the_expected_result(string rule, IMessage request, KvError expected)
     {
         byte[] bytes = request.ToByteArray();
         KvError actual = request switch
@@ -85,7 +85,7 @@ public sealed class RequestChecksTests
     }
 
     [Fact]
-    public void A_stream_has_neither_order_nor_filter()
+    public void A_range_stream_rejects_sorting_and_filters()
     {
         var plain = new RangeRequest { Key = "a".Bytes(), Limit = 3 };
         Assert.Equal(KvError.None, RequestChecks.RangeStream(plain.ToByteArray()));
@@ -105,7 +105,7 @@ public sealed class RequestChecksTests
     }
 
     [Fact]
-    public void A_transaction_that_only_reads_asks_the_cluster_unless_each_of_its_ranges_says_otherwise()
+    public void A_read_only_transaction_is_serializable_only_if_all_its_ranges_are()
     {
         RequestOp read = Some.Op(Some.Range("a"));
         RequestOp serializable = Some.Op(new RangeRequest { Key = "a".Bytes(), Serializable = true });
@@ -131,7 +131,7 @@ public sealed class RequestChecksTests
     }
 
     [Fact]
-    public void Cost_is_that_of_the_dearer_branch()
+    public void The_quota_cost_of_a_transaction_is_that_of_its_larger_branch()
     {
         Assert.Equal(256 + 3, QuotaCost.Put(new PutRequest { Key = "a".Bytes(), Value = "vv".Bytes() }.ToByteArray()));
         Assert.Equal(0, QuotaCost.Txn(Some.Txn(["-a"]).ToByteArray()));

@@ -10,7 +10,7 @@ public sealed class RequestViewTests
 {
     [Theory]
     [Seeds(50)]
-    public void Read_what_was_written(int seed)
+    public void Views_return_the_encoded_fields(int seed)
     {
         var random = new Random(seed);
         var put = new PutRequest
@@ -51,7 +51,7 @@ public sealed class RequestViewTests
 
     [Theory]
     [Seeds(50)]
-    public void Pass_over_what_they_do_not_know(int seed)
+    public void Views_skip_unknown_fields(int seed)
     {
         var random = new Random(seed);
         byte[] known = Some.Put("key", "value", lease: 7).ToByteArray();
@@ -73,7 +73,7 @@ public sealed class RequestViewTests
     /// reject must be rejected here too.</summary>
     [Theory]
     [Seeds(300)]
-    public void Are_never_surprised(int seed)
+    public void Mutated_requests_never_throw(int seed)
     {
         var random = new Random(seed);
         TxnRequest txn = Some.Txn(["+a", "-a b", "=a", "(+c,+d|+e)"]);
@@ -98,7 +98,7 @@ public sealed class RequestViewTests
     [InlineData("ffffffffffffffffff0100")]
     [InlineData("ff")]
     [InlineData("8080808080808080808000")]
-    public void Refuse_what_can_be_no_field(string field)
+    public void Malformed_fields_are_rejected(string field)
     {
         byte[] message = [.. Some.Put("key").ToByteArray(), .. Convert.FromHexString(field)];
         Assert.Equal(KvError.Malformed, RequestChecks.Put(message));

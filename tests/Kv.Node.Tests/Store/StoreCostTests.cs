@@ -13,7 +13,7 @@ public sealed class StoreCostTests
     [Fact]
     public void A_get_allocates_nothing()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         for (int number = 0; number < 1000; number++)
             world.Put($"key{number}", "value");
         world.Restart();
@@ -29,7 +29,7 @@ public sealed class StoreCostTests
     [Fact]
     public void A_put_allocates_what_it_stores()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         byte[] request = Some.Put("key", new string('x', 100)).ToByteArray();
         var reply = new ArrayBufferWriter<byte>();
         long stored = PerPut(world, request, reply);
@@ -39,7 +39,7 @@ public sealed class StoreCostTests
     [Fact]
     public void A_transaction_allocates_what_it_stores()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         var txn = Some.Txn(["+key", "=key"]);
         txn.Compare.Add(new Etcdserverpb.Compare
         {
@@ -54,14 +54,14 @@ public sealed class StoreCostTests
         {
             if (number == Count)
                 before = GC.GetAllocatedBytesForCurrentThread();
-            world.Store.Txn(request, StoreWorld.Header, reply);
+            world.Store.Txn(request, StoreHarness.Header, reply);
             reply.ResetWrittenCount();
         }
 
         Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / Count, 100, 128 + 24 + (16 * 5));
     }
 
-    private static long PerGet(StoreWorld world, byte[] request)
+    private static long PerGet(StoreHarness world, byte[] request)
     {
         byte[] copy = new byte[64 << 10];
         long before = 0;
@@ -69,21 +69,21 @@ public sealed class StoreCostTests
         {
             if (number == Count)
                 before = GC.GetAllocatedBytesForCurrentThread();
-            using RangeReply reply = world.Store.Range(request, StoreWorld.Header);
+            using RangeReply reply = world.Store.Range(request, StoreHarness.Header);
             reply.CopyTo(copy);
         }
 
         return (GC.GetAllocatedBytesForCurrentThread() - before) / Count;
     }
 
-    private static long PerPut(StoreWorld world, byte[] request, ArrayBufferWriter<byte> reply)
+    private static long PerPut(StoreHarness world, byte[] request, ArrayBufferWriter<byte> reply)
     {
         long before = 0;
         for (int number = 0; number < 2 * Count; number++)
         {
             if (number == Count)
                 before = GC.GetAllocatedBytesForCurrentThread();
-            world.Store.Put(request, StoreWorld.Header, reply);
+            world.Store.Put(request, StoreHarness.Header, reply);
             reply.ResetWrittenCount();
         }
 

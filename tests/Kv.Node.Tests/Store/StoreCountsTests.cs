@@ -5,7 +5,7 @@ namespace Kv.Node.Tests.Store;
 /// <summary>Tests the operation counters. The expected values come from a real etcd 3.5.30.</summary>
 public sealed class StoreCountsTests : IDisposable
 {
-    private readonly StoreWorld _world = new();
+    private readonly StoreHarness _world = new();
 
     public StoreCountsTests()
     {
@@ -18,7 +18,7 @@ public sealed class StoreCountsTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Fact]
-    public void A_put_is_one_and_its_bytes_are_those_of_key_and_value()
+    public void A_put_counts_once_with_its_key_and_value_bytes()
     {
         long bytes = _world.Store.Counts.PutBytes;
         _world.Put("key", "value");
@@ -28,7 +28,7 @@ public sealed class StoreCountsTests : IDisposable
     }
 
     [Fact]
-    public void A_put_that_reads_what_was_there_is_a_transaction_of_two()
+    public void A_put_with_PrevKv_also_counts_a_range_and_a_transaction()
     {
         PutRequest put = Some.Put("b", "2");
         put.PrevKv = true;
@@ -41,7 +41,7 @@ public sealed class StoreCountsTests : IDisposable
     }
 
     [Fact]
-    public void A_put_that_finds_nothing_to_keep_has_only_read()
+    public void An_IgnoreValue_put_of_a_missing_key_counts_only_a_range()
     {
         PutRequest put = Some.Put("none");
         put.IgnoreValue = true;
@@ -51,7 +51,7 @@ public sealed class StoreCountsTests : IDisposable
     }
 
     [Fact]
-    public void A_deletion_is_one_whatever_it_finds()
+    public void A_delete_counts_once_regardless_of_the_keys_matched()
     {
         _world.Apply(Some.Put("c", "1"));
         Counted(puts: 1);
@@ -62,7 +62,7 @@ public sealed class StoreCountsTests : IDisposable
     }
 
     [Fact]
-    public void A_transaction_looks_and_then_writes_and_both_may_count()
+    public void A_transaction_counts_its_compares_and_its_writes()
     {
         var txn = new TxnRequest
         {
@@ -83,7 +83,7 @@ public sealed class StoreCountsTests : IDisposable
     }
 
     [Fact]
-    public void It_counts_the_same_where_nobody_waits_for_the_answer()
+    public void Counts_are_the_same_when_no_client_awaits_the_response()
     {
         var txn = new TxnRequest
         {
@@ -99,7 +99,7 @@ public sealed class StoreCountsTests : IDisposable
     }
 
     [Fact]
-    public void The_keys_of_a_lease_go_one_by_one()
+    public void Each_deleted_lease_key_counts_as_one_delete()
     {
         _world.Put("c", "1");
         Counted(puts: 1);

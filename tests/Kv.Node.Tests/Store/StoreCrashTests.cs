@@ -17,9 +17,9 @@ public sealed class StoreCrashTests
     public void A_crash_leaves_the_effect_of_a_prefix_of_the_log(int seed)
     {
         var random = new Random(seed);
-        using SimulatedDisk disk = StoreWorld.MakeDisk(seed);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
         List<IMessage> log = MakeLog(random);
-        using var world = new StoreWorld(disk);
+        using var world = new StoreHarness(disk);
         ulong promised = Play(world, disk, log, random);
         disk.Crash();
         world.Backend.Dispose();
@@ -55,7 +55,7 @@ public sealed class StoreCrashTests
     }
 
     // Applies entries until the crash. Returns the last index that was reported as durable.
-    private static ulong Play(StoreWorld world, SimulatedDisk disk, List<IMessage> log, Random random)
+    private static ulong Play(StoreHarness world, SimulatedDisk disk, List<IMessage> log, Random random)
     {
         ulong promised = 0;
         disk.CrashAtOperation = disk.OperationCount + random.Next(1, 120);
@@ -91,7 +91,7 @@ public sealed class StoreCrashTests
         return model;
     }
 
-    private static void CheckEqual(StoreWorld world, NaiveStore model)
+    private static void CheckEqual(StoreHarness world, NaiveStore model)
     {
         Assert.Equal(model.Current, world.Store.CurrentRevision);
         Assert.Equal(model.Compacted, world.Store.CompactRevision);

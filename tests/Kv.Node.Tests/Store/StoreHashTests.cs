@@ -12,11 +12,11 @@ public sealed class StoreHashTests
     /// <summary>Checks every readable revision while a compaction is scheduled, running or finished.</summary>
     [Theory]
     [Seeds(60)]
-    public void Is_what_etcd_computes(int seed)
+    public void The_hash_matches_a_model_of_the_etcd_algorithm(int seed)
     {
         var random = new Random(seed);
-        using SimulatedDisk disk = StoreWorld.MakeDisk(seed);
-        using var world = new StoreWorld(disk);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
+        using var world = new StoreHarness(disk);
         var model = new NaiveStore();
         var cached = new List<KeyValueHash>();
         var requests = new RandomRequests(random, keys: random.Next(1, 30));
@@ -47,9 +47,9 @@ public sealed class StoreHashTests
     }
 
     [Fact]
-    public void Of_an_empty_store_is_known()
+    public void An_empty_store_has_the_known_hash()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         Assert.Equal(KvError.None, world.Store.HashKv(0, out KeyValueHash hash));
         Assert.Equal(new KeyValueHash(1084519789, CompactRevision: -1, Revision: 1), hash);
     }
@@ -57,9 +57,9 @@ public sealed class StoreHashTests
     /// <summary>A quirk of etcd's algorithm: if no key is live at the revision, the hash includes the old rows that the
     /// last compaction kept.</summary>
     [Fact]
-    public void Counts_what_is_kept_when_nothing_shows()
+    public void The_hash_covers_retained_rows_when_all_keys_are_deleted()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         var model = new NaiveStore();
         foreach (IMessage request in (IMessage[])[
             Some.Put("a"), Some.Put("a", "2"), new CompactionRequest { Revision = 3 }, Some.Delete("a")])
@@ -81,7 +81,7 @@ public sealed class StoreHashTests
             cached.Add(NaiveHash.InPassing(model, previous, model.Compacted));
     }
 
-    private static void Check(StoreWorld world, NaiveStore model, long revision, List<KeyValueHash> cached)
+    private static void Check(StoreHarness world, NaiveStore model, long revision, List<KeyValueHash> cached)
     {
         KvError error = world.Store.HashKv(revision, out KeyValueHash actual);
         KeyValueHash? inPassing = cached

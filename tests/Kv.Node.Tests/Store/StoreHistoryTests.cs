@@ -10,11 +10,11 @@ public sealed class StoreHistoryTests
     /// <summary>Events published live, events read from history, and the model's events must all match.</summary>
     [Theory]
     [Seeds(30)]
-    public void Tells_later_what_was_told_when_it_happened(int seed)
+    public void History_replays_the_same_events_as_were_published_live(int seed)
     {
         var random = new Random(seed);
-        using SimulatedDisk disk = StoreWorld.MakeDisk(seed);
-        using var world = new StoreWorld(disk);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
+        using var world = new StoreHarness(disk);
         var model = new NaiveStore();
         var published = new Publications();
         world.Store.Changes = published;
@@ -44,9 +44,9 @@ public sealed class StoreHistoryTests
     }
 
     [Fact]
-    public void Comes_in_whole_revisions_and_modest_portions()
+    public void History_is_read_in_bounded_batches_of_whole_revisions()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         world.Apply(Some.Txn(["+a", "+b", "+c"])); // revision 2
         world.Put("d"); // revision 3
         world.Put("e", new string('x', 1000)); // revision 4
@@ -60,9 +60,9 @@ public sealed class StoreHistoryTests
     }
 
     [Fact]
-    public void Passes_over_keys_that_nobody_watches()
+    public void History_skips_unwatched_keys()
     {
-        using var world = new StoreWorld();
+        using var world = new StoreHarness();
         world.Put("a");
         world.Put("b");
         var sink = new Collector(key => key.SequenceEqual("b"u8));
@@ -70,14 +70,14 @@ public sealed class StoreHistoryTests
         Assert.Equal(3, Assert.Single(sink.Changes).Revision.Main);
     }
 
-    private static (long Next, int Count) Read(StoreWorld world, long from, int revisionsMax, int bytesMax)
+    private static (long Next, int Count) Read(StoreHarness world, long from, int revisionsMax, int bytesMax)
     {
         var sink = new Collector(_ => true);
         long next = world.Store.ReadChanges(from, revisionsMax, bytesMax, sink);
         return (next, sink.Changes.Count);
     }
 
-    private static IEnumerable<string> ReadAll(StoreWorld world, Random random)
+    private static IEnumerable<string> ReadAll(StoreHarness world, Random random)
     {
         var sink = new Collector(_ => true);
         long next = 2;

@@ -23,8 +23,8 @@ public sealed class StoreRestoreTests
     public void Nothing_of_the_old_store_gets_into_the_new_one(int seed)
     {
         var random = new Random(seed);
-        using SimulatedDisk disk = StoreWorld.MakeDisk(seed);
-        using var world = new StoreWorld(disk);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
+        using var world = new StoreHarness(disk);
         Write(world, random, 60, "old");
         world.Settle();
         MakeOther(disk, random, seed, out long revision, out KeyValueHash hash, out long compacted);
@@ -64,11 +64,11 @@ public sealed class StoreRestoreTests
     [Fact]
     public void Readers_see_the_old_store_or_the_new_one()
     {
-        using SimulatedDisk disk = StoreWorld.MakeDisk(1);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(1);
         using var commitLane = new TestLane();
         using var compactionLane = new TestLane();
-        using var backend = Backend.Open(disk, StoreWorld.Path, Options(commitLane));
-        var store = MvccStore.Open(backend, new SomeLeases(), compactionLane);
+        using var backend = Backend.Open(disk, StoreHarness.Path, Options(commitLane));
+        var store = MvccStore.Open(backend, new FakeLeases(), compactionLane);
         Fill(store, backend, "a0", 100);
         using var stop = new CancellationTokenSource();
         Reader[] readers = [.. Enumerable.Range(0, 3).Select(seed => new Reader(store, seed, stop.Token))];
@@ -102,10 +102,10 @@ public sealed class StoreRestoreTests
     /// <summary>If the store is replaced during a multi-step read, the read continues on the old index and file.
     /// </summary>
     [Fact]
-    public void A_moment_of_the_old_store_stays_what_it_was()
+    public void A_read_view_of_the_old_store_is_unchanged_by_a_restore()
     {
-        using SimulatedDisk disk = StoreWorld.MakeDisk(1);
-        using var world = new StoreWorld(disk);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(1);
+        using var world = new StoreHarness(disk);
         for (int number = 0; number < 7; number++)
             world.Put($"key_{number}");
         Write(world, new Random(1), 60, "old");
@@ -121,7 +121,7 @@ public sealed class StoreRestoreTests
         string before = Picture(space, point);
         OpenedStore next = world.Backend.OpenOther(disk, OtherPath);
         StoreView old = space.Replace(next, StoreRestore.Run(next, next.View, world.Leases));
-        world.Backend.GiveUp(old);
+        world.Backend.CloseReplaced(old);
         world.CommitLane.RunOne();
         Assert.Equal(before, Picture(space, point));
         KeySpace.EndRead(point);
@@ -135,8 +135,8 @@ public sealed class StoreRestoreTests
     [Fact]
     public void A_page_file_that_was_replaced_is_closed_when_its_last_reader_is_done()
     {
-        using SimulatedDisk disk = StoreWorld.MakeDisk(1);
-        using var world = new StoreWorld(disk);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(1);
+        using var world = new StoreHarness(disk);
         world.Put("a", "old");
         world.Settle();
         MakeOther(disk, new Random(1), 1, out _, out _, out _);
@@ -144,10 +144,10 @@ public sealed class StoreRestoreTests
         world.Store.Restore(world.Backend.OpenOther(disk, OtherPath));
         world.Settle();
 
-        using (IFile old = disk.Open(StoreWorld.Path, FileAccessMode.ReadWrite))
+        using (IFile old = disk.Open(StoreHarness.Path, FileAccessMode.ReadWrite))
             Assert.False(old.TryLock());
         reader.Dispose();
-        using (IFile old = disk.Open(StoreWorld.Path, FileAccessMode.ReadWrite))
+        using (IFile old = disk.Open(StoreHarness.Path, FileAccessMode.ReadWrite))
             Assert.True(old.TryLock());
     }
 
@@ -170,7 +170,7 @@ public sealed class StoreRestoreTests
         txn.Compare.Add(new Compare { Key = "key".Bytes(), RangeEnd = "kez".Bytes(), ModRevision = point.Current + 1 });
         txn.Compare.Add(new Compare { Key = "key3".Bytes(), Version = 1 });
         var buffer = new System.Buffers.ArrayBufferWriter<byte>();
-        new TxnRun(space, new SomeLeases()).Read(txn.ToByteArray(), point, StoreWorld.Header, buffer);
+        new TxnEvaluator(space, new FakeLeases()).Read(txn.ToByteArray(), point, StoreHarness.Header, buffer);
         return text.Append(TxnResponse.Parser.ParseFrom(buffer.WrittenSpan)).ToString();
     }
 
@@ -182,8 +182,8 @@ public sealed class StoreRestoreTests
         reply.Own(point.View);
         RangeRequestView.TryRead(request.ToByteArray(), out RangeRequestView view);
         RangeReader.Read(space, point, point.Current, view, reply);
-        reply.Seal(StoreWorld.Header);
-        return RangeResponse.Parser.ParseFrom(StoreWorld.Copy(reply, 1000));
+        reply.Seal(StoreHarness.Header);
+        return RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 1000));
     }
 
     private static BackendOptions Options(ILane commitLane) => new()
@@ -193,13 +193,13 @@ public sealed class StoreRestoreTests
         Pages = new PageFileOptions { GrowBytes = 1 << 16, ReservedBytes = 1 << 24 },
     };
 
-    private static void AssertHash(StoreWorld world, KeyValueHash expected)
+    private static void AssertHash(StoreHarness world, KeyValueHash expected)
     {
         Assert.Equal(KvError.None, world.Store.HashKv(expected.Revision, out KeyValueHash hash));
         Assert.Equal(expected, hash);
     }
 
-    private static void Write(StoreWorld world, Random random, int count, string value)
+    private static void Write(StoreHarness world, Random random, int count, string value)
     {
         for (int entry = 0; entry < count; entry++)
         {
@@ -210,7 +210,7 @@ public sealed class StoreRestoreTests
         }
     }
 
-    private static void Work(StoreWorld world, Random random)
+    private static void Work(StoreHarness world, Random random)
     {
         switch (random.Next(3))
         {
@@ -230,7 +230,7 @@ public sealed class StoreRestoreTests
     private static void MakeOther(
         SimulatedDisk disk, Random random, int seed, out long revision, out KeyValueHash hash, out long compacted)
     {
-        using var other = new StoreWorld(disk, OtherPath);
+        using var other = new StoreHarness(disk, OtherPath);
         Write(other, new Random(seed), 60, "old");
         Write(other, random, 100, "new");
         if (random.Next(2) == 0)
@@ -255,7 +255,7 @@ public sealed class StoreRestoreTests
     {
         var lane = new ManualLane();
         using var backend = Backend.Open(disk, path, Options(lane));
-        var store = MvccStore.Open(backend, new SomeLeases(), new ManualLane()); // this lane never runs
+        var store = MvccStore.Open(backend, new FakeLeases(), new ManualLane()); // this lane never runs
         Fill(store, backend, value, count);
         store.Compact(store.CurrentRevision - 20);
         backend.SetConsistentIndex(backend.ConsistentIndex + 1, term: 1);
@@ -280,7 +280,7 @@ public sealed class StoreRestoreTests
     {
         for (int put = 0; put < count; put++)
         {
-            store.Put(Some.Put($"key{put % 600:d4}", value).ToByteArray(), StoreWorld.Header, null);
+            store.Put(Some.Put($"key{put % 600:d4}", value).ToByteArray(), StoreHarness.Header, null);
             backend.SetConsistentIndex(backend.ConsistentIndex + 1, term: 1);
         }
 
@@ -351,9 +351,9 @@ public sealed class StoreRestoreTests
                 ? RangeRequest.Types.SortTarget.Key
                 : RangeRequest.Types.SortTarget.Value;
             request.SortOrder = RangeRequest.Types.SortOrder.Descend;
-            using RangeReply reply = _store.Range(request.ToByteArray(), StoreWorld.Header);
+            using RangeReply reply = _store.Range(request.ToByteArray(), StoreHarness.Header);
             Assert.Equal(KvError.None, reply.Error);
-            RangeResponse found = RangeResponse.Parser.ParseFrom(StoreWorld.Copy(reply, 4000));
+            RangeResponse found = RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 4000));
             Assert.Equal(found.Count, found.Kvs.Count);
             Assert.Single(found.Kvs.Select(row => row.Value).Distinct());
             Assert.Equal(Math.Min(600, ExpectedCount(found.Kvs[0].Value.ToStringUtf8())), found.Count);
@@ -361,7 +361,7 @@ public sealed class StoreRestoreTests
 
         private void ReadOne()
         {
-            using RangeReply reply = _store.Range(Some.Range("key0001").ToByteArray(), StoreWorld.Header);
+            using RangeReply reply = _store.Range(Some.Range("key0001").ToByteArray(), StoreHarness.Header);
             Assert.Equal(KvError.None, reply.Error);
             Assert.Equal(1, reply.KeyCount);
         }
@@ -370,7 +370,7 @@ public sealed class StoreRestoreTests
         {
             var txn = Some.Txn([Some.Op(Some.Range("key", "kez")), Some.Op(Some.Range("key0003"))]);
             var buffer = new System.Buffers.ArrayBufferWriter<byte>();
-            Assert.Equal(KvError.None, _store.ReadTxn(txn.ToByteArray(), StoreWorld.Header, buffer, out _));
+            Assert.Equal(KvError.None, _store.ReadTxn(txn.ToByteArray(), StoreHarness.Header, buffer, out _));
             TxnResponse found = TxnResponse.Parser.ParseFrom(buffer.WrittenSpan);
             IEnumerable<Mvccpb.KeyValue> rows = found.Responses.SelectMany(each => each.ResponseRange.Kvs);
             Assert.Single(rows.Select(row => row.Value).Distinct());

@@ -20,18 +20,18 @@ public sealed class StoreThreadTests
     /// <summary>Each entry writes its revision into several keys and may delete a range. From those values, a reader
     /// checks that it sees the complete state of exactly one revision.</summary>
     [Fact]
-    public void Readers_see_one_revision_and_all_of_it()
+    public void Readers_see_one_consistent_revision()
     {
-        using SimulatedDisk disk = StoreWorld.MakeDisk(1);
+        using SimulatedDisk disk = StoreHarness.MakeDisk(1);
         using var commitLane = new TestLane();
         using var compactionLane = new TestLane();
-        using var backend = Backend.Open(disk, StoreWorld.Path, new BackendOptions
+        using var backend = Backend.Open(disk, StoreHarness.Path, new BackendOptions
         {
             CommitLane = commitLane,
             BatchOperationsMax = 200,
             Pages = new PageFileOptions { GrowBytes = 1 << 20, ReservedBytes = 1 << 28 },
         });
-        var store = MvccStore.Open(backend, new SomeLeases(), compactionLane);
+        var store = MvccStore.Open(backend, new FakeLeases(), compactionLane);
         using var stop = new CancellationTokenSource();
         var readers = new List<Reader>();
         for (int number = 0; number < ReaderCount; number++)
@@ -58,7 +58,7 @@ public sealed class StoreThreadTests
         for (int entry = 1; entry <= EntryCount; entry++)
         {
             byte[] txn = Change(random, store.CurrentRevision + 1).ToByteArray();
-            Assert.Equal(KvError.None, store.Txn(txn, StoreWorld.Header, null));
+            Assert.Equal(KvError.None, store.Txn(txn, StoreHarness.Header, null));
             if (random.Next(50) == 0)
                 store.Compact(random.NextInt64(Math.Max(1, store.CompactRevision + 1), store.CurrentRevision + 1));
             backend.SetConsistentIndex((ulong)entry, term: 1);
@@ -140,12 +140,12 @@ public sealed class StoreThreadTests
             long current = _store.CurrentRevision;
             long asked = _random.Next(2) == 0 ? 0 : _random.NextInt64(Math.Max(1, compacted), current + 1);
             var request = new RangeRequest { Key = "k".Bytes(), RangeEnd = "s".Bytes(), Revision = asked };
-            using RangeReply reply = _store.Range(request.ToByteArray(), StoreWorld.Header);
+            using RangeReply reply = _store.Range(request.ToByteArray(), StoreHarness.Header);
             if (reply.Error == KvError.Compacted)
                 return;
 
             Assert.Equal(KvError.None, reply.Error);
-            RangeResponse found = RangeResponse.Parser.ParseFrom(StoreWorld.Copy(reply, 1000));
+            RangeResponse found = RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 1000));
             Assert.InRange(found.Header.Revision, Math.Max(asked, current), long.MaxValue);
             Check(found, asked == 0 ? found.Header.Revision : asked);
             if (found.Kvs.Count > 0)
@@ -178,7 +178,7 @@ public sealed class StoreThreadTests
         private void CheckOne(KeyValue expected, long at)
         {
             var request = new RangeRequest { Key = expected.Key, Revision = at };
-            using RangeReply reply = _store.Range(request.ToByteArray(), StoreWorld.Header);
+            using RangeReply reply = _store.Range(request.ToByteArray(), StoreHarness.Header);
             if (reply.Error == KvError.None)
                 Assert.Equal(expected, KeyValue.Parser.ParseFrom(reply.KeyValue(0)));
             else

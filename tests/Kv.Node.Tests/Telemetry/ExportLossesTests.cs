@@ -6,7 +6,7 @@ namespace Kv.Node.Tests.Telemetry;
 public sealed class ExportLossesTests
 {
     [Fact]
-    public void Losses_are_all_counted_and_seldom_told()
+    public void Losses_are_all_counted_and_their_logging_is_rate_limited()
     {
         var time = new ManualTime();
         var told = new List<(string What, long Count)>();

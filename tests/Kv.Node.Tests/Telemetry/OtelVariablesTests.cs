@@ -38,7 +38,7 @@ public sealed class OtelVariablesTests
         "http://d:2/", OtlpTransport.Grpc)]
     [InlineData("OTEL_EXPORTER_OTLP_ENDPOINT=http://c:1 OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf",
         "http://c:1/v1/traces", OtlpTransport.HttpProtobuf)]
-    public void A_collector_is_where_the_variables_say(string variables, string url, OtlpTransport transport)
+    public void The_collector_endpoint_follows_the_variables(string variables, string url, OtlpTransport transport)
     {
         OtlpTarget target = Read(variables).Traces!.Target;
 
@@ -58,7 +58,7 @@ public sealed class OtelVariablesTests
             Read($"OTEL_TRACES_EXPORTER=otlp {variables}").Traces!.Sampling);
 
     [Fact]
-    public void What_is_exported_says_where_it_comes_from()
+    public void Resource_attributes_identify_the_member()
     {
         TelemetrySettings usual = Read("OTEL_TRACES_EXPORTER=otlp");
         TelemetrySettings own = Read(
@@ -71,7 +71,7 @@ public sealed class OtelVariablesTests
     }
 
     [Fact]
-    public void A_flag_goes_before_a_variable_and_a_variable_before_what_a_flag_is_by_default()
+    public void Flags_override_variables_and_variables_override_flag_defaults()
     {
         const string Variables = "OTEL_EXPORTER_OTLP_ENDPOINT=http://c:1 OTEL_TRACES_SAMPLER=always_on";
         var given = new TracingFlags("d:2", "etcd-1", "i", 0.5);
@@ -103,7 +103,7 @@ public sealed class OtelVariablesTests
     [InlineData("OTEL_BSP_MAX_EXPORT_BATCH_SIZE=4096", "must not be more than OTEL_BSP_MAX_QUEUE_SIZE")]
     [InlineData("OTEL_EXPORTER_OTLP_CERTIFICATE=/nowhere/ca.crt",
         "OTEL_EXPORTER_OTLP_CERTIFICATE: the file /nowhere/ca.crt does not exist")]
-    public void What_makes_no_sense_is_told_by_the_name_of_its_variable(string variables, string fault)
+    public void An_invalid_value_is_reported_with_its_variable_name(string variables, string fault)
     {
         var faults = new List<string>();
         Read($"OTEL_METRICS_EXPORTER=otlp OTEL_TRACES_EXPORTER=otlp {variables}", flags: null, faults);

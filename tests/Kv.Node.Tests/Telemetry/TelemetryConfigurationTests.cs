@@ -12,7 +12,7 @@ public sealed class TelemetryConfigurationTests
     [Theory]
     [InlineData("--")]
     [InlineData("--experimental-")]
-    public void Flags_of_etcd_mean_what_they_mean_to_etcd(string prefix)
+    public void Tracing_flags_behave_as_in_etcd(string prefix)
     {
         TelemetrySettings usual = Start([$"{prefix}enable-distributed-tracing=true"], []).Telemetry;
         TelemetrySettings given = Start(
@@ -48,7 +48,7 @@ public sealed class TelemetryConfigurationTests
     }
 
     [Fact]
-    public void Wrong_variables_are_refused_with_all_else_that_is_wrong()
+    public void Invalid_variables_are_reported_together_with_other_errors()
     {
         var refused = Assert.IsType<ConfigurationOutcome.Refuse>(Read(
             ["--announced-version=x"],

@@ -20,9 +20,9 @@ public sealed class AddressCheckTests
     [InlineData("192.0.2.1", false, "localhost")]
     [InlineData("127.0.0.1", false, "nowhere.invalid")]
     [InlineData("192.0.2.1", false, "*.nowhere.invalid")]
-    public async Task Who_names_its_home_must_come_from_there(string from, bool isWelcome, params string[] hosts)
+    public async Task The_remote_address_must_match_the_SANs(string from, bool isWelcome, params string[] hosts)
     {
-        TestCertificate certificate = Authority.Issue("m1", new CertificateWishes { Hosts = hosts });
+        TestCertificate certificate = Authority.Issue("m1", new TestCertificateOptions { Hosts = hosts });
         string? fault = await AddressCheck.FindFaultAsync(
             certificate.Certificate, new IPEndPoint(IPAddress.Parse(from), 1), CancellationToken.None);
 

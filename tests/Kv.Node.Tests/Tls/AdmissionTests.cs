@@ -17,10 +17,10 @@ public sealed class AdmissionTests
         "--client-cert-allowed-hostname", "clients.example.com,127.0.0.1",
     ];
 
-    private static readonly CertificateWishes Allowed = new() { Hosts = ["clients.example.com"] };
+    private static readonly TestCertificateOptions Allowed = new() { Hosts = ["clients.example.com"] };
 
     [Fact]
-    public async Task Without_an_authority_everybody_is_let_in()
+    public async Task Without_a_trusted_CA_all_clients_are_accepted()
     {
         await using SecuredServer server = await SecuredServer.StartAsync();
 
@@ -30,7 +30,7 @@ public sealed class AdmissionTests
     }
 
     [Fact]
-    public async Task A_service_learns_who_calls()
+    public async Task A_service_sees_the_common_name_of_the_client()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(SecuredServer.DemandsClients);
         using GrpcChannel alice = server.Channel(server.Authority.Issue("alice"));
@@ -49,7 +49,7 @@ public sealed class AdmissionTests
     }
 
     [Fact]
-    public async Task To_name_an_authority_is_to_demand_certificates()
+    public async Task Setting_a_trusted_CA_requires_client_certificates()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(["--trusted-ca-file", "ca.crt"]);
 
@@ -58,7 +58,7 @@ public sealed class AdmissionTests
     }
 
     [Fact]
-    public async Task An_intermediate_authority_vouches_by_what_the_client_sends()
+    public async Task An_intermediate_CA_sent_by_the_client_completes_the_chain()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(SecuredServer.DemandsClients);
         var inter = new TestAuthority("inter", server.Authority);
@@ -67,7 +67,7 @@ public sealed class AdmissionTests
     }
 
     [Fact]
-    public async Task Every_rule_turns_away_those_it_is_for()
+    public async Task Each_rule_rejects_the_certificates_that_violate_it()
     {
         TestCertificate? revoked = null;
         await using SecuredServer server = await SecuredServer.StartAsync(AllRules, self =>
@@ -99,7 +99,7 @@ public sealed class AdmissionTests
     }
 
     [Fact]
-    public async Task Of_common_names_only_those_named_are_let_in()
+    public async Task Only_allowed_common_names_are_accepted()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(
             [.. SecuredServer.DemandsClients, "--client-cert-allowed-cn", "alice,bob"]);
@@ -112,10 +112,10 @@ public sealed class AdmissionTests
     }
 
     [Fact]
-    public async Task What_was_shown_is_told()
+    public async Task A_rejected_certificate_is_logged_with_its_details()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(SecuredServer.DemandsClients);
-        var wishes = new CertificateWishes { Hosts = ["a.example.com", "10.0.0.1"] };
+        var wishes = new TestCertificateOptions { Hosts = ["a.example.com", "10.0.0.1"] };
         await RefusesAsync(server, new TestAuthority().Issue("alice", wishes), "unknown authority");
 
         string line = server.Log.Lines[^1];
@@ -124,10 +124,10 @@ public sealed class AdmissionTests
     }
 
     [Fact]
-    public async Task Peers_must_come_from_where_their_certificates_say()
+    public async Task Peer_addresses_must_match_their_certificate_SANs()
     {
         string[] flags = ["--peer-client-cert-auth", "--peer-trusted-ca-file", "ca.crt"];
-        var elsewhere = new CertificateWishes { Hosts = ["10.9.9.9"] };
+        var elsewhere = new TestCertificateOptions { Hosts = ["10.9.9.9"] };
         await using SecuredServer server = await SecuredServer.StartAsync(flags);
         await RefusesAsync(
             server,
@@ -145,7 +145,7 @@ public sealed class AdmissionTests
     }
 
     [Fact]
-    public async Task Old_versions_and_other_cipher_suites_are_not_spoken()
+    public async Task Disallowed_TLS_versions_and_cipher_suites_are_rejected()
     {
         const string Suite = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256";
         await using SecuredServer newest = await SecuredServer.StartAsync(["--tls-min-version", "TLS1.3"]);

@@ -17,11 +17,11 @@ public sealed class CertificateNamesTests
     [InlineData("O=root", "")] // the organization must never be used as the user name
     [InlineData("OU=root, O=root, emailAddress=root@example.com", "")]
     [InlineData("CN=\"a,b\"", "a,b")]
-    public void The_common_name_is_the_common_name(string subject, string expected) =>
+    public void The_common_name_is_read_from_the_subject(string subject, string expected) =>
         Assert.Equal(expected, CertificateNames.CommonName(Authority.Issue(subject).Certificate));
 
     [Fact]
-    public void One_that_shares_its_place_with_another_part_counts()
+    public void A_common_name_in_a_multi_valued_RDN_is_found()
     {
         var subject = new AsnWriter(AsnEncodingRules.DER);
         using (subject.PushSequence())
@@ -49,7 +49,7 @@ public sealed class CertificateNamesTests
     }
 
     [Fact]
-    public void Of_several_the_last_counts_as_in_Go()
+    public void The_last_of_several_common_names_wins_as_in_Go()
     {
         // X.500 text lists names in reverse order, so "a" is the last CN in the certificate.
         Assert.Equal("a", CertificateNames.CommonName(Authority.Issue("CN=a, CN=b").Certificate));
@@ -71,21 +71,21 @@ public sealed class CertificateNamesTests
     [InlineData("alice", false)] // the common name does not count as a host
     [InlineData("", false)]
     [InlineData(".", false)]
-    public void Hosts_are_those_of_the_alternative_names(string host, bool expected)
+    public void Hosts_are_matched_against_the_SANs(string host, bool expected)
     {
-        var wishes = new CertificateWishes { Hosts = ["a.example.com", "*.wild.example.com", "127.0.0.1", "::1"] };
+        var wishes = new TestCertificateOptions { Hosts = ["a.example.com", "*.wild.example.com", "127.0.0.1", "::1"] };
 
-        Assert.Equal(expected, CertificateNames.AreFor(Authority.Issue("alice", wishes).Certificate, host));
+        Assert.Equal(expected, CertificateNames.MatchesHost(Authority.Issue("alice", wishes).Certificate, host));
     }
 
     [Fact]
-    public void What_is_not_there_is_empty()
+    public void Missing_SANs_yield_empty_lists()
     {
         Assert.Empty(CertificateNames.DnsNames(Authority.Issue("alice").Certificate));
         Assert.Empty(CertificateNames.Addresses(Authority.Issue("alice").Certificate));
         Assert.Equal(
             [IPAddress.Loopback],
             CertificateNames.Addresses(
-                Authority.Issue("alice", new CertificateWishes { Hosts = ["127.0.0.1"] }).Certificate));
+                Authority.Issue("alice", new TestCertificateOptions { Hosts = ["127.0.0.1"] }).Certificate));
     }
 }

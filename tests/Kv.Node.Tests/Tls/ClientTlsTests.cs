@@ -37,7 +37,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task A_channel_wants_a_certificate_for_the_host_that_it_called()
+    public async Task A_channel_verifies_the_server_host_name()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(prepare: self =>
             self.Authority.Issue("127.0.0.1", new() { Hosts = ["127.0.0.2"] })
@@ -47,7 +47,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task Members_find_each_other()
+    public async Task Peers_complete_a_TLS_1_3_handshake()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(Peers);
 
@@ -55,7 +55,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task A_member_shows_the_certificate_for_calling_with_all_of_its_file()
+    public async Task A_member_presents_its_peer_client_certificate_with_the_full_chain()
     {
         string[] flags =
         [
@@ -70,7 +70,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task A_member_does_not_believe_everybody()
+    public async Task A_member_rejects_an_untrusted_or_misnamed_peer_certificate()
     {
         await using SecuredServer caller = await SecuredServer.StartAsync(Peers);
         await using SecuredServer stranger = await SecuredServer.StartAsync(["--peer-client-cert-auth", .. Peers[1..]]);
@@ -84,7 +84,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task A_member_does_not_call_who_is_not_allowed_or_revoked()
+    public async Task A_member_rejects_a_disallowed_or_revoked_peer_certificate()
     {
         await using SecuredServer picky = await SecuredServer.StartAsync(
             [.. Peers, "--peer-cert-allowed-cn", "somebody"]);
@@ -102,7 +102,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task Members_that_made_their_own_certificates_believe_each_other()
+    public async Task Members_with_peer_auto_TLS_accept_each_other()
     {
         await using SecuredServer one = await SecuredServer.StartAsync(["--peer-auto-tls"]);
         await using SecuredServer two = await SecuredServer.StartAsync(["--peer-auto-tls"]);
@@ -112,7 +112,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task A_handler_goes_by_what_the_files_hold_when_it_connects()
+    public async Task A_handler_uses_the_current_TLS_files_for_each_connection()
     {
         await using SecuredServer server =
             await SecuredServer.StartAsync([.. Peers, "--peer-cert-allowed-cn", "server,next"], options: Welcomes);

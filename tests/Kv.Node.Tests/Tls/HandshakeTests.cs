@@ -14,7 +14,7 @@ public sealed class HandshakeTests
     [InlineData("")]
     [InlineData("16")] // the first byte of a handshake
     [InlineData("160301010001")] // an incomplete first record
-    public async Task A_handshake_that_does_not_come_to_its_end_is_ended(string begun)
+    public async Task An_incomplete_handshake_times_out(string begun)
     {
         var options = new GrpcServerOptions { FirstBytesTimeout = TimeSpan.FromSeconds(1) };
         await using SecuredServer server = await SecuredServer.StartAsync(options: options);
@@ -42,7 +42,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void It_is_waited_for_no_longer_than_half_a_minute() =>
+    public void The_default_handshake_timeout_is_at_most_30_seconds() =>
         Assert.InRange(new GrpcServerOptions().FirstBytesTimeout, TimeSpan.Zero, TimeSpan.FromSeconds(30));
 
     private static async Task UntilEndedAsync(TcpClient client)

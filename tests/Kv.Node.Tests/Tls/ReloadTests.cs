@@ -40,7 +40,7 @@ public sealed class ReloadTests
     }
 
     [Fact]
-    public async Task What_cannot_be_used_changes_nothing_and_is_told_once()
+    public async Task Invalid_files_are_ignored_and_logged_once()
     {
         await using SecuredServer server = await SecuredServer.StartAsync();
         string certificate = File.ReadAllText(server["server.crt"]);
@@ -70,7 +70,7 @@ public sealed class ReloadTests
     }
 
     [Fact]
-    public async Task Two_files_replaced_one_after_the_other_are_no_fault()
+    public async Task Replacing_the_certificate_and_then_the_key_logs_no_error()
     {
         await using SecuredServer server = await SecuredServer.StartAsync();
         TestCertificate issued = server.Authority.Issue("new", SecuredServer.ForLoopback);
@@ -87,7 +87,7 @@ public sealed class ReloadTests
     /// <summary>Mimics a Kubernetes Secret update. The files are symlinks through a directory link that is swapped
     /// atomically, so their own timestamps do not change.</summary>
     [Fact]
-    public async Task A_turned_link_is_noticed()
+    public async Task A_swapped_symlink_triggers_a_reload()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(prepare: self =>
         {
@@ -110,7 +110,7 @@ public sealed class ReloadTests
     }
 
     [Fact]
-    public async Task Authorities_and_revocations_are_read_again_too()
+    public async Task CAs_and_CRLs_are_reloaded_too()
     {
         string[] flags = [.. SecuredServer.DemandsClients, "--client-crl-file", "revoked.crl"];
         await using SecuredServer server = await SecuredServer.StartAsync(

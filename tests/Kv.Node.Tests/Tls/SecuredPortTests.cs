@@ -23,7 +23,7 @@ public sealed class SecuredPortTests
     [Theory]
     [InlineData("1.1", "HTTP/1.1 True")]
     [InlineData("2.0", "HTTP/2 True")]
-    public async Task Both_versions_of_HTTP_are_agreed_on_in_the_handshake(string version, string expected)
+    public async Task ALPN_negotiates_both_HTTP_versions(string version, string expected)
     {
         await using SecuredServer server = await SecuredServer.StartAsync(options: TellsProtocol);
         using HttpClient http = Client();
@@ -38,7 +38,7 @@ public sealed class SecuredPortTests
     }
 
     [Fact]
-    public async Task Who_does_not_ask_for_a_protocol_may_speak_either()
+    public async Task A_client_without_ALPN_may_use_either_HTTP_version()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(options: TellsProtocol);
         await using (SslStream http1 = await server.ConnectAsync())
@@ -60,7 +60,7 @@ public sealed class SecuredPortTests
     }
 
     [Fact]
-    public async Task A_protocol_that_is_not_spoken_is_refused_in_the_handshake()
+    public async Task An_unsupported_ALPN_protocol_fails_the_handshake()
     {
         await using SecuredServer server = await SecuredServer.StartAsync();
 
@@ -86,7 +86,7 @@ public sealed class SecuredPortTests
     }
 
     [Fact]
-    public async Task Who_comes_in_clear_is_told()
+    public async Task A_plaintext_client_gets_an_HTTP_error()
     {
         await using SecuredServer server = await SecuredServer.StartAsync();
         using var http = new HttpClient();
@@ -105,7 +105,7 @@ public sealed class SecuredPortTests
     }
 
     [Fact]
-    public async Task Ports_in_clear_and_with_TLS_stand_side_by_side()
+    public async Task One_server_serves_plaintext_and_TLS_ports()
     {
         await using SecuredServer server = await SecuredServer.StartAsync();
         await using var both = new GrpcServer(TellsProtocol);
@@ -121,7 +121,7 @@ public sealed class SecuredPortTests
     }
 
     [Fact]
-    public async Task A_handshake_that_is_not_finished_in_time_is_given_up()
+    public async Task A_stalled_handshake_times_out()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(
             options: new GrpcServerOptions { FirstBytesTimeout = TimeSpan.FromMilliseconds(200) });

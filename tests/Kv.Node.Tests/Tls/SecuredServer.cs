@@ -19,7 +19,7 @@ namespace Kv.Node.Tests.Tls;
 internal sealed class SecuredServer : IAsyncDisposable
 {
     public static readonly string[] DemandsClients = ["--client-cert-auth", "--trusted-ca-file", "ca.crt"];
-    public static readonly CertificateWishes ForLoopback = new() { Hosts = ["127.0.0.1", "localhost"] };
+    public static readonly TestCertificateOptions ForLoopback = new() { Hosts = ["127.0.0.1", "localhost"] };
 
     private readonly TempDirectory _folder = new();
 
@@ -27,7 +27,7 @@ internal sealed class SecuredServer : IAsyncDisposable
 
     public ManualTime Time { get; } = new(TimeProvider.System.GetUtcNow());
 
-    public HeardLog Log { get; } = new();
+    public RecordingLogger Log { get; } = new();
 
     public NotesServer Notes { get; private set; } = null!;
 

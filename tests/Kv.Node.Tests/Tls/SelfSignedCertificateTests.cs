@@ -12,7 +12,7 @@ namespace Kv.Node.Tests.Tls;
 public sealed class SelfSignedCertificateTests : IDisposable
 {
     private readonly TempDirectory _folder = new();
-    private readonly HeardLog _log = new();
+    private readonly RecordingLogger _log = new();
 
     private string CertificatePath => _folder["data/fixtures/client/cert.pem"];
 
@@ -21,15 +21,15 @@ public sealed class SelfSignedCertificateTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void It_is_made_for_the_hosts_of_the_listeners()
+    public void The_certificate_covers_the_listener_hosts()
     {
         Load(TimeProvider.System, "--self-signed-cert-validity", "3");
         using X509Certificate2 made = X509CertificateLoader.LoadCertificateFromFile(CertificatePath);
 
-        Assert.True(CertificateNames.AreFor(made, "127.0.0.1"));
-        Assert.True(CertificateNames.AreFor(made, "::1"));
-        Assert.True(CertificateNames.AreFor(made, "localhost"));
-        Assert.False(CertificateNames.AreFor(made, "127.0.0.9"));
+        Assert.True(CertificateNames.MatchesHost(made, "127.0.0.1"));
+        Assert.True(CertificateNames.MatchesHost(made, "::1"));
+        Assert.True(CertificateNames.MatchesHost(made, "localhost"));
+        Assert.False(CertificateNames.MatchesHost(made, "127.0.0.9"));
         Assert.InRange((made.NotAfter - made.NotBefore).TotalDays, (3 * 365) - 1, (3 * 365) + 1);
         Assert.Contains("Warning: automatically generate certificates", _log.Lines[0]);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, new FileInfo(KeyPath).UnixFileMode);
@@ -37,7 +37,7 @@ public sealed class SelfSignedCertificateTests : IDisposable
     }
 
     [Fact]
-    public void It_is_kept_until_it_is_over()
+    public void The_certificate_is_reused_until_it_expires()
     {
         Load(TimeProvider.System);
         byte[] first = File.ReadAllBytes(CertificatePath);
@@ -54,7 +54,7 @@ public sealed class SelfSignedCertificateTests : IDisposable
     }
 
     [Fact]
-    public void What_stands_there_and_makes_no_sense_is_not_written_over()
+    public void An_invalid_existing_key_is_not_overwritten()
     {
         Load(TimeProvider.System);
         File.WriteAllText(KeyPath, "nonsense");
@@ -63,7 +63,7 @@ public sealed class SelfSignedCertificateTests : IDisposable
     }
 
     [Fact]
-    public void It_lasts_no_longer_than_time_itself()
+    public void Validity_is_capped_at_the_maximum_date()
     {
         Load(TimeProvider.System, "--self-signed-cert-validity", "9223372036854775807");
         using X509Certificate2 made = X509CertificateLoader.LoadCertificateFromFile(CertificatePath);
@@ -72,7 +72,7 @@ public sealed class SelfSignedCertificateTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_can_be_told_to_trust_it()
+    public async Task A_client_can_use_the_certificate_as_a_trust_anchor()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(["--auto-tls"]);
         var anchors = TrustAnchors.FromPem(File.ReadAllText(server["data/fixtures/client/cert.pem"]));

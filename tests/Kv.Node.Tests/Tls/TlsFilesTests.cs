@@ -12,7 +12,7 @@ public sealed class TlsFilesTests
     private static readonly TestAuthority Root = new("root");
     private static readonly TestAuthority Inter = new("inter", Root);
     private static readonly TestCertificate Ec = Inter.Issue("ec");
-    private static readonly TestCertificate Rsa = Inter.Issue("rsa", new CertificateWishes { IsRsa = true });
+    private static readonly TestCertificate Rsa = Inter.Issue("rsa", new TestCertificateOptions { IsRsa = true });
 
     public static TheoryData<string, string> Pairs => new()
     {
@@ -60,7 +60,7 @@ public sealed class TlsFilesTests
 
     [Theory]
     [MemberData(nameof(BadPairs))]
-    public void What_does_not_belong_together_is_refused(string certificate, string key, string reason)
+    public void An_invalid_certificate_and_key_pair_is_rejected(string certificate, string key, string reason)
     {
         var fault = Assert.Throws<TlsFileException>(() => TlsIdentity.Parse([FileOf(certificate), FileOf(key)]));
 
@@ -85,25 +85,25 @@ public sealed class TlsFilesTests
     public void Concatenated_files_may_have_byte_order_marks_and_no_final_line_end(string encoding)
     {
         byte[] bundle = Encoding.GetEncoding(encoding).GetBytes($"\uFEFF{Root.Pem.TrimEnd()}\uFEFF{Inter.Pem}");
-        Assert.Equal(2, AuthorityFile.Parse([new TlsFile("some.pem", bundle)]).Count);
+        Assert.Equal(2, CaFile.Parse([new TlsFile("some.pem", bundle)]).Count);
     }
 
     [Theory]
     [InlineData("#")]
     [InlineData("# ")]
     public void An_authority_that_is_commented_out_is_not_trusted(string mark) =>
-        Assert.Equal(1, AuthorityFile.Parse([FileOf(Root.Pem + mark + Inter.Pem)]).Count);
+        Assert.Equal(1, CaFile.Parse([FileOf(Root.Pem + mark + Inter.Pem)]).Count);
 
     [Fact]
-    public void Authorities_may_be_many_but_not_none()
+    public void A_CA_file_needs_at_least_one_certificate()
     {
-        Assert.Equal(2, AuthorityFile.Parse([FileOf(Root.Pem + "# the old one\n" + new TestAuthority().Pem)]).Count);
-        Assert.Throws<TlsFileException>(() => AuthorityFile.Parse([FileOf("")]));
-        Assert.Throws<TlsFileException>(() => AuthorityFile.Parse([FileOf(Ec.KeyPem)]));
+        Assert.Equal(2, CaFile.Parse([FileOf(Root.Pem + "# the old one\n" + new TestAuthority().Pem)]).Count);
+        Assert.Throws<TlsFileException>(() => CaFile.Parse([FileOf("")]));
+        Assert.Throws<TlsFileException>(() => CaFile.Parse([FileOf(Ec.KeyPem)]));
     }
 
     [Fact]
-    public void Revoked_are_those_whose_serial_number_is_in_a_list()
+    public void Certificates_listed_in_a_CRL_are_revoked()
     {
         TestCertificate[] certificates = [.. Enumerable.Range(0, 5).Select(number => Root.Issue($"{number}"))];
         string pem = TestAuthority.ToPem(Root.Revoke(certificates[0], certificates[1]))
@@ -120,14 +120,14 @@ public sealed class TlsFilesTests
     }
 
     [Fact]
-    public void A_list_may_be_empty()
+    public void A_CRL_may_be_empty()
     {
         var revoked = RevokedCertificates.Parse([new TlsFile("some.crl", Root.Revoke())]);
         Assert.False(revoked.Contains(Ec.Certificate));
     }
 
     [Fact]
-    public void What_is_no_list_is_refused()
+    public void An_invalid_CRL_is_rejected()
     {
         Assert.Throws<TlsFileException>(() => RevokedCertificates.Parse([FileOf("")]));
         Assert.Throws<TlsFileException>(() => RevokedCertificates.Parse([FileOf(Root.Pem)]));
@@ -136,7 +136,7 @@ public sealed class TlsFilesTests
 
     [Theory]
     [Seeds(200)]
-    public void A_damaged_list_is_read_or_refused_but_nothing_else(int seed)
+    public void A_damaged_CRL_is_parsed_or_cleanly_rejected(int seed)
     {
         var random = new Random(seed);
         byte[] list = Root.Revoke(Enumerable.Range(0, random.Next(4)).Select(number => Root.Issue($"{number}")));

@@ -14,10 +14,10 @@ public sealed class TrustAnchorsTests
     private static readonly TestAuthority Twin = new("root");
 
     [Fact]
-    public void Who_comes_from_an_anchor_is_trusted()
+    public void A_certificate_that_chains_to_an_anchor_is_trusted()
     {
         Assert.Null(Judge(Root.Issue("leaf"), [Root]));
-        Assert.Null(Judge(Root.Issue("leaf", new CertificateWishes { IsRsa = true }), [Twin, Root]));
+        Assert.Null(Judge(Root.Issue("leaf", new TestCertificateOptions { IsRsa = true }), [Twin, Root]));
         Assert.Null(Judge(Inter.Issue("leaf"), [Root], sent: [Inter]));
         Assert.Null(Judge(Inter.Issue("leaf"), [Root, Inter]));
     }
@@ -33,7 +33,7 @@ public sealed class TrustAnchorsTests
     }
 
     [Fact]
-    public void Who_comes_from_elsewhere_is_not()
+    public void A_certificate_without_a_chain_to_an_anchor_is_rejected()
     {
         Assert.Equal(Unknown, Judge(Root.Issue("leaf"), [Twin]));
         Assert.Equal(Unknown, Judge(Root.Issue("leaf"), []));
@@ -43,9 +43,9 @@ public sealed class TrustAnchorsTests
     }
 
     [Fact]
-    public void Who_only_says_so_is_not()
+    public void A_forged_certificate_is_rejected()
     {
-        var forged = new CertificateWishes { IsForged = true };
+        var forged = new TestCertificateOptions { IsForged = true };
 
         Assert.Equal(Unknown, Judge(Root.Issue("leaf", forged), [Root]));
         Assert.Equal(Unknown, Judge(Inter.Issue("leaf", forged), [Inter]));
@@ -57,11 +57,11 @@ public sealed class TrustAnchorsTests
     }
 
     [Fact]
-    public void What_is_over_or_has_not_begun_counts_no_more_or_not_yet()
+    public void An_expired_or_not_yet_valid_certificate_is_rejected()
     {
         const string Fault = "x509: certificate has expired or is not yet valid";
-        var over = new CertificateWishes { End = TimeSpan.FromMinutes(-1) };
-        var early = new CertificateWishes { From = TimeSpan.FromMinutes(30) };
+        var over = new TestCertificateOptions { End = TimeSpan.FromMinutes(-1) };
+        var early = new TestCertificateOptions { From = TimeSpan.FromMinutes(30) };
 
         Assert.Equal(Fault, Judge(Root.Issue("leaf", over), [Root]));
         Assert.Equal(Fault, Judge(Root.Issue("leaf", early), [Root]));
@@ -74,12 +74,12 @@ public sealed class TrustAnchorsTests
     }
 
     [Fact]
-    public void A_certificate_may_be_used_only_for_what_it_is_for()
+    public void Extended_key_usage_is_enforced()
     {
         const string Fault = "x509: certificate specifies an incompatible key usage";
-        TestCertificate server = Root.Issue("leaf", new CertificateWishes { Uses = [TestAuthority.ServerUse] });
-        TestCertificate client = Root.Issue("leaf", new CertificateWishes { Uses = [TestAuthority.ClientUse] });
-        TestCertificate any = Root.Issue("leaf", new CertificateWishes { Uses = ["2.5.29.37.0"] });
+        TestCertificate server = Root.Issue("leaf", new TestCertificateOptions { Uses = [TestAuthority.ServerUse] });
+        TestCertificate client = Root.Issue("leaf", new TestCertificateOptions { Uses = [TestAuthority.ClientUse] });
+        TestCertificate any = Root.Issue("leaf", new TestCertificateOptions { Uses = ["2.5.29.37.0"] });
 
         Assert.Equal(Fault, Judge(server, [Root], CertificateUse.Calling));
         Assert.Null(Judge(server, [Root], CertificateUse.Serving));
@@ -87,7 +87,7 @@ public sealed class TrustAnchorsTests
         Assert.Equal(Fault, Judge(client, [Root], CertificateUse.Serving));
         Assert.Null(Judge(any, [Root], CertificateUse.Calling));
 
-        var serversOnly = new CertificateWishes { IsAuthority = true, Uses = [TestAuthority.ServerUse] };
+        var serversOnly = new TestCertificateOptions { IsAuthority = true, Uses = [TestAuthority.ServerUse] };
         var authority = new TestAuthority("servers", serversOnly, Root);
         Assert.Equal(Fault, Judge(authority.Issue("leaf"), [Root], CertificateUse.Calling, [authority]));
     }
@@ -99,7 +99,7 @@ public sealed class TrustAnchorsTests
     [InlineData(true, true, false)]
     public void Only_an_authority_can_issue(bool isAuthority, bool hasConstraints, bool maySign)
     {
-        var wishes = new CertificateWishes
+        var wishes = new TestCertificateOptions
         {
             IsAuthority = isAuthority,
             HasConstraints = hasConstraints,
@@ -112,7 +112,7 @@ public sealed class TrustAnchorsTests
     }
 
     [Fact]
-    public void The_judgement_is_about_the_certificate_that_was_shown()
+    public void Validation_uses_the_presented_certificate_and_not_a_stale_chain()
     {
         using var chain = new X509Chain { ChainPolicy = AnchorsOf([Root.Certificate]).NewPolicy() };
         Assert.True(chain.Build(Root.Issue("good").Certificate));

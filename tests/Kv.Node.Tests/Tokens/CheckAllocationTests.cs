@@ -17,7 +17,7 @@ public sealed class CheckAllocationTests : IDisposable
     private const int Roles = 100;
     private const int Rounds = 10_000;
 
-    private readonly AppliedWorld _world = new();
+    private readonly ApplyHarness _world = new();
 
     public CheckAllocationTests()
     {
@@ -51,13 +51,13 @@ public sealed class CheckAllocationTests : IDisposable
     {
         IUserTokens tokens = kind == "simple"
             ? new SimpleTokens(TimeProvider.System, TimeSpan.FromMinutes(5))
-            : new SignedTokens(SomeKeys.Open(kind), TimeSpan.FromMinutes(5), TimeProvider.System);
+            : new SignedTokens(TestJwtKeys.Open(kind), TimeSpan.FromMinutes(5), TimeProvider.System);
         string token = tokens.Sign("user7", _world.Store.Auth.Revision) ?? "abcdefghijklmnop.7";
         tokens.Add(token, "user7");
         byte[] key = "055m"u8.ToArray();
         byte[] end = "055n"u8.ToArray();
         byte[] foreign = "100a"u8.ToArray();
-        AuthBook auth = _world.Store.Auth;
+        AuthStore auth = _world.Store.Auth;
 
         Assert.Equal(0, Measure(() =>
         {
@@ -84,7 +84,7 @@ public sealed class CheckAllocationTests : IDisposable
     {
         byte[] allowed = Entry("055m");
         byte[] foreign = Entry("100a");
-        var applier = new Applier(_world.Store, AppliedWorld.ClusterId, AppliedWorld.MemberId);
+        var applier = new Applier(_world.Store, ApplyHarness.ClusterId, ApplyHarness.MemberId);
         Assert.Equal(0, Measure(() =>
         {
             Invariant(LoggedRequest.TryParse(allowed, out LoggedRequest request));

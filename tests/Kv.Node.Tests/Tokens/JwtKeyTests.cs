@@ -13,9 +13,9 @@ public sealed class JwtKeyTests
 
     [Theory]
     [MemberData(nameof(Algorithms))]
-    public void What_one_half_signs_the_other_confirms(string algorithm)
+    public void A_signature_verifies_unless_it_is_altered(string algorithm)
     {
-        JwtKey key = SomeKeys.Open(algorithm);
+        JwtKey key = TestJwtKeys.Open(algorithm);
         byte[] signature = key.Sign(Text);
         Assert.True(key.CanSign);
         Assert.True(key.Verifies(Text, signature));
@@ -33,47 +33,47 @@ public sealed class JwtKeyTests
 
     /// <summary>RFC 8032 §7.1, the second test vector: one byte is signed.</summary>
     [Fact]
-    public void Ed25519_signs_as_its_standard_says()
+    public void Ed25519_matches_the_RFC_test_vector()
     {
         const string Expected = "92a009a9f0d4cab8720e820b5f642540a2b27b5416503f8fb3762223ebdb69da"
             + "085ac1e43e15996e458f3613d0f11d8c387b2eaeb4302aeeb00d291612bb0c00";
-        Assert.Equal(Expected, Convert.ToHexStringLower(SomeKeys.Open("EdDSA").Sign([0x72])));
+        Assert.Equal(Expected, Convert.ToHexStringLower(TestJwtKeys.Open("EdDSA").Sign([0x72])));
     }
 
     [Theory]
     [InlineData("RS256")]
     [InlineData("PS512")]
     [InlineData("EdDSA")]
-    public void A_public_key_alone_confirms_and_does_not_sign(string algorithm)
+    public void A_public_key_alone_verifies_but_cannot_sign(string algorithm)
     {
-        (byte[]? publicKey, _) = SomeKeys.For(algorithm);
+        (byte[]? publicKey, _) = TestJwtKeys.For(algorithm);
         var key = JwtKey.Open(JwtAlgorithm.Find(algorithm)!, publicKey, null);
         Assert.False(key.CanSign);
-        Assert.True(key.Verifies(Text, SomeKeys.Open(algorithm).Sign(Text)));
+        Assert.True(key.Verifies(Text, TestJwtKeys.Open(algorithm).Sign(Text)));
     }
 
     [Fact]
     public void Keys_come_in_all_forms_that_etcd_reads()
     {
-        byte[] signature = Open("RS256", null, SomeKeys.RsaPkcs1).Sign(Text);
-        Assert.True(Open("RS256", SomeKeys.RsaCertificate, null).Verifies(Text, signature));
-        Assert.True(Open("RS256", SomeKeys.RsaCertificate, SomeKeys.RsaPrivate).CanSign);
-        Assert.True(Open("ES256", null, SomeKeys.For("ES256").Private).CanSign);
+        byte[] signature = Open("RS256", null, TestJwtKeys.RsaPkcs1).Sign(Text);
+        Assert.True(Open("RS256", TestJwtKeys.RsaCertificate, null).Verifies(Text, signature));
+        Assert.True(Open("RS256", TestJwtKeys.RsaCertificate, TestJwtKeys.RsaPrivate).CanSign);
+        Assert.True(Open("ES256", null, TestJwtKeys.For("ES256").Private).CanSign);
     }
 
     [Theory]
     [MemberData(nameof(Algorithms))]
-    public void Without_a_key_there_are_no_tokens(string algorithm)
+    public void A_missing_key_is_rejected(string algorithm)
     {
         Refuses("auth: missing key data", algorithm, null, null);
         if (algorithm.StartsWith('H'))
-            Refuses("auth: missing key data", algorithm, SomeKeys.Secret, null);
+            Refuses("auth: missing key data", algorithm, TestJwtKeys.Secret, null);
     }
 
     [Fact]
     public void Keys_that_do_not_fit_are_refused()
     {
-        byte[] noPem = SomeKeys.Secret;
+        byte[] noPem = TestJwtKeys.Secret;
         const string NoPem = "invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key";
         foreach (string algorithm in (string[])["RS256", "ES256", "EdDSA"])
         {
@@ -82,24 +82,24 @@ public sealed class JwtKeyTests
         }
 
         const string Mismatch = "auth: public and private keys don't match";
-        Refuses(Mismatch, "PS256", SomeKeys.OtherRsaPublic, SomeKeys.RsaPrivate);
-        Refuses(Mismatch, "ES384", SomeKeys.For("ES384").Public, SomeKeys.For("ES384").Private);
-        Refuses(Mismatch, "EdDSA", SomeKeys.EdwardsPublic(new string('a', 64)), SomeKeys.For("EdDSA").Private);
+        Refuses(Mismatch, "PS256", TestJwtKeys.OtherRsaPublic, TestJwtKeys.RsaPrivate);
+        Refuses(Mismatch, "ES384", TestJwtKeys.For("ES384").Public, TestJwtKeys.For("ES384").Private);
+        Refuses(Mismatch, "EdDSA", TestJwtKeys.EdwardsPublic(new string('a', 64)), TestJwtKeys.For("EdDSA").Private);
 
-        Refuses("invalid key: ES256 needs a curve of 256 bits", "ES256", null, SomeKeys.For("ES384").Private);
-        Refuses("invalid key", "RS256", null, SomeKeys.For("ES256").Private);
-        Refuses("invalid key", "ES256", null, SomeKeys.RsaPrivate);
-        Refuses("invalid key", "EdDSA", null, SomeKeys.RsaPrivate);
-        Refuses("invalid key", "RS256", SomeKeys.For("ES256").Public, null);
-        Refuses("invalid key: Key is not a valid RSA private key", "RS256", null, SomeKeys.RsaPublic);
-        Refuses("invalid key: Key is not a valid ECDSA private key", "ES256", null, SomeKeys.For("ES256").Public!);
+        Refuses("invalid key: ES256 needs a curve of 256 bits", "ES256", null, TestJwtKeys.For("ES384").Private);
+        Refuses("invalid key", "RS256", null, TestJwtKeys.For("ES256").Private);
+        Refuses("invalid key", "ES256", null, TestJwtKeys.RsaPrivate);
+        Refuses("invalid key", "EdDSA", null, TestJwtKeys.RsaPrivate);
+        Refuses("invalid key", "RS256", TestJwtKeys.For("ES256").Public, null);
+        Refuses("invalid key: Key is not a valid RSA private key", "RS256", null, TestJwtKeys.RsaPublic);
+        Refuses("invalid key: Key is not a valid ECDSA private key", "ES256", null, TestJwtKeys.For("ES256").Public!);
     }
 
     /// <summary>Error messages must not leak key material.</summary>
     [Fact]
-    public void What_is_wrong_is_told_without_the_key()
+    public void Errors_do_not_contain_key_material()
     {
-        string[] lines = Encoding.ASCII.GetString(SomeKeys.RsaPrivate).Split('\n');
+        string[] lines = Encoding.ASCII.GetString(TestJwtKeys.RsaPrivate).Split('\n');
         byte[] damaged = Encoding.ASCII.GetBytes(string.Join('\n', lines.Where((_, index) => index != 3)));
         JwtKeyException thrown = Assert.Throws<JwtKeyException>(() => Open("RS256", null, damaged));
         string told = thrown.ToString();

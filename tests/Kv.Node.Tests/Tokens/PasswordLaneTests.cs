@@ -13,28 +13,28 @@ public sealed class PasswordLaneTests
     [InlineData("secret")]
     [InlineData("")]
     [InlineData("pässwörd\u0000with a zero")]
-    public async Task A_password_is_told_from_others_by_its_hash(string password)
+    public async Task A_hash_matches_only_its_own_password(string password)
     {
         using var lane = new PasswordLane(Cost);
         string hash = Hash(await lane.HashAsync(password, default));
         Assert.StartsWith($"$2a$0{Cost}$", hash);
-        Assert.True(await lane.IsRightAsync(password, hash, default));
-        Assert.False(await lane.IsRightAsync(password + "x", hash, default));
-        Assert.False(await lane.IsRightAsync(password, null, default));
+        Assert.True(await lane.VerifyPasswordAsync(password, hash, default));
+        Assert.False(await lane.VerifyPasswordAsync(password + "x", hash, default));
+        Assert.False(await lane.VerifyPasswordAsync(password, null, default));
         Assert.NotEqual(hash, Hash(await lane.HashAsync(password, default)));
     }
 
     /// <summary>bcrypt uses only 72 bytes. As in etcd, a longer password cannot be set, but it is accepted at login if
     /// its first 72 bytes match.</summary>
     [Fact]
-    public async Task Passwords_have_an_end()
+    public async Task Passwords_are_limited_to_72_bytes()
     {
         using var lane = new PasswordLane(Cost);
         string longest = new('x', 72);
         string hash = Hash(await lane.HashAsync(longest, default));
-        Assert.True(await lane.IsRightAsync(longest, hash, default));
-        Assert.True(await lane.IsRightAsync(longest + "y", hash, default));
-        Assert.False(await lane.IsRightAsync(longest[1..], hash, default));
+        Assert.True(await lane.VerifyPasswordAsync(longest, hash, default));
+        Assert.True(await lane.VerifyPasswordAsync(longest + "y", hash, default));
+        Assert.False(await lane.VerifyPasswordAsync(longest[1..], hash, default));
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => lane.HashAsync(longest + "y", default));
         Assert.Equal("bcrypt: password length exceeds 72 bytes", thrown.Status.Detail);
     }
@@ -44,15 +44,15 @@ public sealed class PasswordLaneTests
     [InlineData("hash")]
     [InlineData("$2a$10$short")]
     [InlineData("$9z$04$......................................................")]
-    public async Task What_is_no_hash_fits_no_password(string hash)
+    public async Task An_invalid_hash_matches_no_password(string hash)
     {
         using var lane = new PasswordLane(Cost);
-        Assert.False(await lane.IsRightAsync("secret", hash, default));
-        Assert.False(await lane.IsRightAsync("", hash, default));
+        Assert.False(await lane.VerifyPasswordAsync("secret", hash, default));
+        Assert.False(await lane.VerifyPasswordAsync("", hash, default));
     }
 
     [Fact]
-    public async Task Who_comes_when_too_many_wait_is_refused_and_the_others_are_not()
+    public async Task A_full_queue_rejects_new_requests_and_completes_queued_ones()
     {
         using var lane = new PasswordLane(cost: 8, threads: 1, waitingPerThread: 3);
         var answers = new List<Task<string>>();
@@ -77,7 +77,7 @@ public sealed class PasswordLaneTests
 
     /// <summary>Otherwise a client that keeps cancelling and retrying would cause unlimited hashing work.</summary>
     [Fact]
-    public async Task Nobody_works_for_who_has_gone()
+    public async Task Cancelled_requests_are_not_hashed()
     {
         using var gone = new CancellationTokenSource();
         using var lane = new PasswordLane(cost: 12, threads: 1, waitingPerThread: 64);

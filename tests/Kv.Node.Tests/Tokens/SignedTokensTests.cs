@@ -11,9 +11,9 @@ namespace Kv.Node.Tests.Tokens;
 /// <summary>Tests which JWTs are accepted. Cases in which a real etcd 3.5.30 differs are marked.</summary>
 public sealed class SignedTokensTests : IDisposable
 {
-    private static readonly JwtKey Hmac = SomeKeys.Open("HS256");
+    private static readonly JwtKey Hmac = TestJwtKeys.Open("HS256");
 
-    private readonly AppliedWorld _world = new();
+    private readonly ApplyHarness _world = new();
     private readonly ManualTime _time = new();
     private readonly SignedTokens _tokens;
 
@@ -31,9 +31,9 @@ public sealed class SignedTokensTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Algorithms))]
-    public void A_token_says_who_and_since_when(string algorithm)
+    public void A_token_carries_the_user_auth_revision_and_expiry(string algorithm)
     {
-        JwtKey key = SomeKeys.Open(algorithm);
+        JwtKey key = TestJwtKeys.Open(algorithm);
         var tokens = new SignedTokens(key, TimeSpan.FromMinutes(5), _time);
         string token = tokens.Sign("ümläut \"u\"", 17);
         Assert.True(tokens.TryFind(token, _world.Store.Auth, out Caller caller));
@@ -46,7 +46,7 @@ public sealed class SignedTokensTests : IDisposable
     }
 
     [Fact]
-    public void A_token_ends_though_it_was_seen_before()
+    public void A_cached_token_still_expires()
     {
         string token = _tokens.Sign("u", 2);
         Assert.True(Knows(token));
@@ -59,20 +59,20 @@ public sealed class SignedTokensTests : IDisposable
     /// <summary>Only the flag selects the algorithm. If a token could select HMAC, an attacker could forge tokens by
     /// using the public key as the secret.</summary>
     [Fact]
-    public void A_token_cannot_choose_how_it_is_checked()
+    public void A_token_cannot_choose_its_verification_algorithm()
     {
         string claims = $$"""{"exp":{{Now + 60}},"revision":2,"username":"root"}""";
         foreach (string algorithm in JwtAlgorithm.Names)
         {
-            (byte[]? publicKey, _) = SomeKeys.For(algorithm);
-            var tokens = new SignedTokens(SomeKeys.Open(algorithm), TimeSpan.FromMinutes(5), _time);
+            (byte[]? publicKey, _) = TestJwtKeys.For(algorithm);
+            var tokens = new SignedTokens(TestJwtKeys.Open(algorithm), TimeSpan.FromMinutes(5), _time);
             Assert.False(tokens.TryFind(Unsigned("none", claims), _world.Store.Auth, out _));
             Assert.False(tokens.TryFind(Unsigned("None", claims), _world.Store.Auth, out _));
             Assert.False(tokens.TryFind(Unsigned(algorithm, claims), _world.Store.Auth, out _));
             foreach (string other in JwtAlgorithm.Names.Where(name => name != algorithm))
             {
                 // The signature is valid, but the header names another algorithm.
-                string token = Make(SomeKeys.Open(algorithm), other, claims);
+                string token = Make(TestJwtKeys.Open(algorithm), other, claims);
                 Assert.False(tokens.TryFind(token, _world.Store.Auth, out _));
             }
 
@@ -103,7 +103,7 @@ public sealed class SignedTokensTests : IDisposable
     [InlineData("""[]""", false)]
     [InlineData("""{"revision":2,"username":"u"} x""", false)]
     [InlineData("", false)]
-    public void What_a_token_says_must_make_sense(string claims, bool isGood)
+    public void Token_claims_are_validated(string claims, bool isGood)
     {
         int at = claims.IndexOf("NOW", StringComparison.Ordinal);
         if (at >= 0)
@@ -117,7 +117,7 @@ public sealed class SignedTokensTests : IDisposable
     }
 
     [Fact]
-    public void What_is_no_token_is_nobodys()
+    public void Malformed_tokens_are_rejected()
     {
         string good = _tokens.Sign("u", 2);
         string[] parts = good.Split('.');
@@ -136,7 +136,7 @@ public sealed class SignedTokensTests : IDisposable
 
     /// <summary>Only tokens with a valid signature are cached, and the cache is bounded.</summary>
     [Fact]
-    public void What_is_remembered_is_bounded()
+    public void The_token_cache_is_bounded()
     {
         string first = _tokens.Sign("u", 1);
         for (ulong revision = 1; revision < 10_000; revision++)
@@ -149,9 +149,9 @@ public sealed class SignedTokensTests : IDisposable
     }
 
     [Fact]
-    public void Who_has_only_the_public_key_says_so_to_those_who_log_in()
+    public void Login_fails_with_a_verify_only_key()
     {
-        var key = JwtKey.Open(JwtAlgorithm.Find("RS256")!, SomeKeys.RsaPublic, null);
+        var key = JwtKey.Open(JwtAlgorithm.Find("RS256")!, TestJwtKeys.RsaPublic, null);
         var tokens = new SignedTokens(key, TimeSpan.FromMinutes(5), _time);
         RpcException thrown = Assert.Throws<RpcException>(() => tokens.Sign("u", 2));
         Assert.Equal("auth: token signing attempted with verify-only key", thrown.Status.Detail);

@@ -43,7 +43,7 @@ public sealed class FixtureLogTests
     [InlineData("3.5.30")]
     [InlineData("3.6.13")]
     [InlineData("3.7.1")]
-    public void What_is_read_is_what_the_server_told(string version)
+    public void The_WAL_matches_the_recorded_server_status(string version)
     {
         using TempDirectory unpacked = Fixture.Unpack($"{version}-clean");
         using JsonDocument expected = Fixture.Json($"{version}-expected");
@@ -125,7 +125,7 @@ public sealed class FixtureLogTests
 
     [Theory]
     [MemberData(nameof(Damaged))]
-    public void A_torn_end_is_cut_off_and_all_other_damage_refused(string archive, ulong lastIndex, string refusal)
+    public void A_torn_tail_is_truncated_and_other_damage_rejected(string archive, ulong lastIndex, string refusal)
     {
         using TempDirectory unpacked = Fixture.Unpack(archive);
         string wal = WalOf(unpacked);

@@ -26,7 +26,7 @@ public sealed class LogCheckTests
     [InlineData("3.5.30-damaged-wal-flip-entry", true, "0000000000000000-0000000000000000.wal at offset 111848")]
     [InlineData("3.5.30-damaged-wal-zero-middle-sector", true, "at offset 113616: checksum")]
     [InlineData("3.5.30-damaged-wal-torn-tail", false, "at offset 123104: a crash left the last write incomplete")]
-    public void Damage_is_told_with_its_place(string archive, bool isDamage, string told)
+    public void Damage_is_reported_with_its_location(string archive, bool isDamage, string told)
     {
         using TempDirectory unpacked = Fixture.Unpack(archive);
         LogFinding finding = Assert.Single(LogCheck.Run(Disk, unpacked["m1.etcd/member/wal"], out LogSummary? summary));
@@ -36,7 +36,7 @@ public sealed class LogCheckTests
     }
 
     [Fact]
-    public void Each_damaged_segment_is_told()
+    public void Each_damaged_segment_is_reported()
     {
         using TempDirectory unpacked = Fixture.Unpack("3.5.30-segments");
         string wal = unpacked["m1.etcd/member/wal"];
@@ -53,7 +53,7 @@ public sealed class LogCheckTests
     }
 
     [Fact]
-    public void Leftovers_and_damaged_snapshot_files_are_told()
+    public void Leftovers_and_damaged_snapshot_files_are_reported()
     {
         using TempDirectory unpacked = Fixture.Unpack("3.5.30-damaged-snap-flip-newest");
         LogFinding snap = Assert.Single(LogCheck.RunSnaps(Disk, unpacked["m1.etcd/member/snap"]));

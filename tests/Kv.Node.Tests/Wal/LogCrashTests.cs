@@ -13,7 +13,7 @@ public sealed class LogCrashTests
     /// failed write or sync, a kill, or a clean shutdown.</summary>
     [Theory]
     [Seeds(150)]
-    public void A_crash_loses_only_records_nobody_was_promised(int seed)
+    public void A_crash_loses_only_unsynced_records(int seed)
     {
         var random = new Random(seed);
         using var disk = NewDisk(random);
@@ -30,7 +30,7 @@ public sealed class LogCrashTests
 
     /// <summary>Repeats the same workload, crashing at each disk operation in turn.</summary>
     [Fact]
-    public void There_is_no_moment_at_which_a_crash_does_harm()
+    public void The_WAL_recovers_from_a_crash_at_every_disk_operation()
     {
         int moments = 0;
         int repairs = 0;

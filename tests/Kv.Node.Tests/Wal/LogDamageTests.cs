@@ -76,7 +76,7 @@ public sealed class LogDamageTests : IDisposable
     [Theory]
     [InlineData(0x04)]
     [InlineData(0x80)]
-    public void A_length_that_grew_is_no_torn_end(byte bit)
+    public void An_enlarged_record_length_is_not_a_torn_tail(byte bit)
     {
         byte[] log = EtcdsLog();
         Assert.True(IsRefused(log, bytes => bytes[123_168 + 3] ^= bit)); // the last record's length
@@ -84,7 +84,7 @@ public sealed class LogDamageTests : IDisposable
 
     /// <summary>A torn write loses whole sectors, never just a length field.</summary>
     [Fact]
-    public void A_length_that_became_zero_is_no_torn_end() =>
+    public void A_zeroed_record_length_is_not_a_torn_tail() =>
         Assert.True(IsRefused(EtcdsLog(), bytes => bytes.AsSpan(123_168, 8).Clear()));
 
     [Fact]
@@ -113,7 +113,7 @@ public sealed class LogDamageTests : IDisposable
     }
 
     [Fact]
-    public void A_hole_before_a_mark_of_a_sync_is_damage()
+    public void A_hole_before_a_sync_marker_is_corruption()
     {
         byte[] log = Build(out int[] starts, Entry(1), State(1), Entry(2, bytes: 1024), Checksum, Entry(3));
         byte[] holed = [.. log];
@@ -143,7 +143,7 @@ public sealed class LogDamageTests : IDisposable
     }
 
     [Fact]
-    public void Segments_of_several_members_are_told_apart()
+    public void A_segment_of_another_member_is_rejected()
     {
         using (var writer = LogWriter.Create(_disk, Wal + "1", new LogMetadata(1, 9), Options))
             writer.Sync();

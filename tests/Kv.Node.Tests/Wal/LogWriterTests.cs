@@ -19,7 +19,7 @@ public sealed class LogWriterTests : IDisposable
     public void Dispose() => _disk.Dispose();
 
     [Fact]
-    public void A_new_log_knows_whose_it_is_and_holds_nothing()
+    public void A_new_WAL_has_its_metadata_and_no_entries()
     {
         Assert.False(LogReader.Exists(_disk, Wal));
         LogWriter.Create(_disk, Wal, Member, Small).Dispose();
@@ -35,7 +35,7 @@ public sealed class LogWriterTests : IDisposable
     }
 
     [Fact]
-    public void What_is_synced_is_read_back()
+    public void Synced_records_are_read_back()
     {
         using (var writer = LogWriter.Create(_disk, Wal, Member, Small))
         {
@@ -230,7 +230,7 @@ public sealed class LogWriterTests : IDisposable
     /// <summary>A crash happens between a snapshot record and the state record that commits it. After the restart, the
     /// entries arrive through normal replication.</summary>
     [Fact]
-    public void A_snapshot_that_never_counted_does_not_hide_entries_that_came_after_all()
+    public void An_uncommitted_snapshot_record_does_not_hide_later_entries()
     {
         var jump = new LogSnapshot(Index: 3, Term: 1, One);
         using (var writer = LogWriter.Create(_disk, Wal, Member, Small))
@@ -257,7 +257,7 @@ public sealed class LogWriterTests : IDisposable
     }
 
     [Fact]
-    public void A_log_is_open_in_one_place_only()
+    public void A_WAL_cannot_be_opened_by_two_writers()
     {
         using var writer = LogWriter.Create(_disk, Wal, Member, Small);
         IOException failure = Assert.Throws<IOException>(
@@ -283,7 +283,7 @@ public sealed class LogWriterTests : IDisposable
     /// <summary>To distinguish a torn write from damage, the reader needs a marker after each sync, entries written
     /// before the state, and no snapshot record between the entries of one write.</summary>
     [Fact]
-    public void Each_write_begins_with_a_mark_and_a_clean_end_is_one()
+    public void A_sync_marker_starts_each_batch_and_ends_a_closed_WAL()
     {
         var writer = LogWriter.Create(_disk, Wal, Member, Small);
         writer.AppendState(new LogState(Term: 1, Vote: 1, Commit: 0));
@@ -310,7 +310,7 @@ public sealed class LogWriterTests : IDisposable
     }
 
     [Fact]
-    public void A_full_disk_is_noticed_when_the_reserved_room_is_used_up()
+    public void A_full_disk_is_detected_when_preallocated_space_runs_out()
     {
         using var writer = LogWriter.Create(_disk, Wal, Member, Small);
         _disk.CapacityBytes = 3 * Small.SegmentBytes;
@@ -341,7 +341,7 @@ public sealed class LogWriterTests : IDisposable
     }
 
     [Fact]
-    public void A_disk_without_room_for_another_name_is_no_worse()
+    public void The_WAL_stays_writable_when_no_new_file_can_be_created()
     {
         LogWriter.Create(_disk, Wal, Member, Small).Dispose();
         _disk.HasRoomForNames = false;
@@ -352,7 +352,7 @@ public sealed class LogWriterTests : IDisposable
     }
 
     [Fact]
-    public void A_clean_end_leaves_no_reserved_room()
+    public void Close_deletes_the_preallocated_segment()
     {
         var writer = LogWriter.Create(_disk, Wal, Member, Small);
         writer.AppendEntry(0, 1, 1, "a"u8);

@@ -18,7 +18,7 @@ public sealed class OverwrittenTailTests : IDisposable
     }
 
     [Fact]
-    public void Entries_after_its_own_snapshot_stay() => Assert.Equal([4UL, 5], Read(Snapshot(term: 1)));
+    public void Entries_after_a_local_snapshot_are_kept() => Assert.Equal([4UL, 5], Read(Snapshot(term: 1)));
 
     [Fact]
     public void Entries_that_were_overwritten_from_below_the_snapshot_do_not_come_back()

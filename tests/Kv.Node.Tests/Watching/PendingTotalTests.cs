@@ -7,7 +7,7 @@ public sealed class PendingTotalTests
     /// <summary>Each stalled stream may buffer a little, but the total stays within the global limit. No events are
     /// missing when they resume reading.</summary>
     [Fact]
-    public void Slow_streams_together_keep_no_more_than_all_may()
+    public void Slow_streams_together_stay_within_the_global_buffer_limit()
     {
         const int Streams = 50;
         const int Revisions = 100;

@@ -18,7 +18,7 @@ public sealed class RecordedWatchTests
     [Fact]
     public void Answers_as_the_recorded_server_did()
     {
-        var world = new RecordedWorld();
+        var world = new RecordedWatchHarness();
         int played = 0;
         foreach (string line in System.IO.File.ReadLines(File))
         {
@@ -34,9 +34,9 @@ public sealed class RecordedWatchTests
 
     /// <summary>The scenario's user may read the key "ok" and the prefix "p/".</summary>
     [Fact]
-    public void Refuses_by_the_range_that_would_be_watched()
+    public void Permission_is_checked_on_the_effective_watch_range()
     {
-        var world = new RecordedWorld { Refuse = RefuseAsRecorded };
+        var world = new RecordedWatchHarness { Refuse = RefuseAsRecorded };
         JsonObject scenario = System.IO.File.ReadLines(File)
             .Select(line => JsonNode.Parse(line)!.AsObject())
             .Single(found => found["n"]!.GetValue<int>() == 42);
@@ -53,7 +53,7 @@ public sealed class RecordedWatchTests
         return mayWatch ? null : "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
     }
 
-    private void Play(RecordedWorld world, JsonObject scenario)
+    private void Play(RecordedWatchHarness world, JsonObject scenario)
     {
         string name = $"{scenario["n"]} {scenario["name"]}";
         if (scenario["n"]!.GetValue<int>() == 24)

@@ -9,9 +9,9 @@ public sealed class WatchModelTests
     /// compacted, the watcher must be notified of that instead.</summary>
     [Theory]
     [Seeds(25)]
-    public void Every_watcher_is_told_each_change_once_and_in_order(int seed)
+    public void Every_watcher_receives_each_event_once_and_in_order(int seed)
     {
-        using var world = new WatchWorld(seed);
+        using var world = new WatchHarness(seed);
         for (int round = 0; round < 3; round++)
         {
             world.Run(400);
@@ -23,9 +23,9 @@ public sealed class WatchModelTests
     /// </summary>
     [Theory]
     [Seeds(8)]
-    public void The_real_store_tells_its_history_as_it_was(int seed)
+    public void Watches_on_the_real_store_match_the_model(int seed)
     {
-        using var world = new WatchWorld(seed, isReal: true);
+        using var world = new WatchHarness(seed, isReal: true);
         for (int round = 0; round < 2; round++)
         {
             world.Run(400);
@@ -36,10 +36,10 @@ public sealed class WatchModelTests
     /// <summary>Checks that the random runs have real activity, so that the checks above do not pass trivially.
     /// </summary>
     [Fact]
-    public void The_world_is_busy()
+    public void Random_runs_cover_enough_watch_activity()
     {
-        WatchWorld[] worlds = [.. Enumerable.Range(1, 5).Select(seed => new WatchWorld(seed))];
-        foreach (WatchWorld world in worlds)
+        WatchHarness[] worlds = [.. Enumerable.Range(1, 5).Select(seed => new WatchHarness(seed))];
+        foreach (WatchHarness world in worlds)
         {
             world.Run(600);
             world.Settle();

@@ -21,7 +21,7 @@ public sealed class WatchTranscripts
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void Plays_as_written(string path) => Transcript.Check(path, Answer);
+    public void Output_matches_the_transcript(string path) => Transcript.Check(path, Answer);
 
     private string Answer(Command command)
     {

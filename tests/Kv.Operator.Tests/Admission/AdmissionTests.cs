@@ -150,7 +150,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
     [Theory]
     [MemberData(nameof(Wrong))]
     [MemberData(nameof(WrongSurroundings))]
-    public async Task A_wrong_field_is_refused_by_its_name(string spec, string[] expected)
+    public async Task An_invalid_field_is_rejected_and_named(string spec, string[] expected)
     {
         string said = await RefusalAsync("kvclusters", Cluster(spec));
         Assert.All(expected, text => Assert.Contains(text, said, StringComparison.Ordinal));
@@ -158,7 +158,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
 
     [Theory]
     [MemberData(nameof(WrongSnapshots))]
-    public async Task A_wrong_field_of_a_snapshot_is_refused_by_its_name(string spec, string[] expected)
+    public async Task An_invalid_snapshot_field_is_rejected_and_named(string spec, string[] expected)
     {
         JsonObject snapshot = YamlReader.Read($"spec: {spec}")[0];
         (snapshot["apiVersion"], snapshot["kind"]) = ("kvoperator.io/v1", "KvSnapshot");
@@ -182,7 +182,7 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
 
     [Theory]
     [MemberData(nameof(WrongChanges))]
-    public async Task A_wrong_change_is_refused_by_its_name(string before, string after, string expected)
+    public async Task An_invalid_update_is_rejected_and_names_the_field(string before, string after, string expected)
     {
         string path = await PathAsync("kvclusters");
         await Client.CreateAsync(path, Cluster(before));
@@ -219,11 +219,11 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
     [InlineData("{ env: [{ name: OTEL_EXPORTER_OTLP_ENDPOINT, value: 'http://$(HOST_IP):4317' }, " +
         "{ name: OTEL_EXPORTER_OTLP_HEADERS, valueFrom: { secretKeyRef: { name: collector, key: headers } } }] }")]
     [InlineData("{ image: 'registry.example.org:5000/kv/node@sha256:0123' }")]
-    public async Task What_is_right_is_taken(string spec) =>
+    public async Task A_valid_spec_is_accepted(string spec) =>
         await Client.CreateAsync(await PathAsync("kvclusters") + Strict, Cluster(spec));
 
     [Fact]
-    public async Task Kubectl_shows_the_field_and_what_would_do()
+    public async Task Kubectl_shows_the_invalid_field_and_the_allowed_values()
     {
         string path = await PathAsync("kvclusters");
         string space = path.Split('/')[^2];

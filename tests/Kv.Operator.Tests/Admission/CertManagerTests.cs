@@ -10,8 +10,8 @@ using Kv.Operator.Trust;
 namespace Kv.Operator.Tests.Admission;
 
 /// <summary>Tests the cert-manager integration. The test itself acts as cert-manager.</summary>
-[Collection(PatientCollection.Name)]
-public sealed class CertManagerTests(ScenarioSite site)
+[Collection(UntimedScenarioCollection.Name)]
+public sealed class CertManagerTests(ScenarioFixture site)
 {
     internal const string Definition =
         """
@@ -36,7 +36,7 @@ public sealed class CertManagerTests(ScenarioSite site)
     [Fact]
     public async Task A_cluster_gets_its_certificates_from_cert_manager_once_that_is_there()
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, "A real cert-manager would want a real issuer.");
+        Assert.SkipWhen(ScenarioFixture.IsForeign, "A real cert-manager would want a real issuer.");
         await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "managed", spec =>
         {
             spec.Replicas = 1;
@@ -94,7 +94,7 @@ public sealed class CertManagerTests(ScenarioSite site)
         cluster.Status.Message?.Contains(text, StringComparison.Ordinal) == true;
 
     /// <summary>Acts as cert-manager: creates a Secret for each Certificate that has none.</summary>
-    internal static async Task IssueAsync(ScenarioSite site, IssuedCertificate authority, CancellationToken stop)
+    internal static async Task IssueAsync(ScenarioFixture site, IssuedCertificate authority, CancellationToken stop)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         try

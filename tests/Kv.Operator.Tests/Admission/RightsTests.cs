@@ -47,7 +47,7 @@ public sealed class RightsTests : IAsyncLifetime
     private SandboxCluster _sandbox = null!;
 
     [Fact]
-    public async Task Every_rule_is_used_and_none_is_missing()
+    public async Task Every_RBAC_rule_is_used_and_none_is_missing()
     {
         JsonObject role = Manifests().Single(each => each.Text("kind") == "ClusterRole");
         await ApplyAsync(Manifests().Where(each => each.Text("kind") != "Pod"));
@@ -64,7 +64,7 @@ public sealed class RightsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task In_a_namespace_of_its_own_the_operator_needs_nothing_outside()
+    public async Task A_namespaced_operator_needs_no_permissions_outside_its_namespace()
     {
         JsonObject role = Manifests().Single(each => each.Text("kind") == "ClusterRole");
         await ApplyAsync(Manifests().Where(each => each.Text("kind") is "Namespace" or "ServiceAccount"));
@@ -89,7 +89,7 @@ public sealed class RightsTests : IAsyncLifetime
                 Log = _log.Enqueue,
             },
             TestContext.Current.CancellationToken);
-        _sandbox.Server.Parts.Access.Heard = (who, question, isAllowed) =>
+        _sandbox.Server.Parts.Access.OnDecision = (who, question, isAllowed) =>
         {
             if (who.Name == User && question.Resource.Length > 0)
                 Hear(question, isAllowed);
@@ -105,7 +105,7 @@ public sealed class RightsTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    private void Hear(AccessQuestion question, bool isAllowed) => _heard.AddOrUpdate(
+    private void Hear(AccessRequest question, bool isAllowed) => _heard.AddOrUpdate(
         (question.Verb, question.Group, question.Resource), isAllowed, (_, before) => before && isAllowed);
 
     /// <summary>Runs the whole lifecycle of a cluster that uses every kind of object that the operator creates.

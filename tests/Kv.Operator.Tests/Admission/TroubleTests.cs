@@ -9,15 +9,15 @@ namespace Kv.Operator.Tests.Admission;
 /// <summary>Tests conflicting objects and specs that pass validation but cannot be met. The status must report the
 /// problem within 30 seconds, other owners' objects must stay untouched, and the cluster must recover once the cause is
 /// fixed.</summary>
-[Collection(PatientCollection.Name)]
-public sealed class TroubleTests(ScenarioSite site)
+[Collection(UntimedScenarioCollection.Name)]
+public sealed class TroubleTests(ScenarioFixture site)
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task A_storage_class_that_does_not_exist_is_told_and_may_come()
+    public async Task A_missing_storage_class_is_reported_and_can_be_created_later()
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, "Its provisioner is the sandbox's.");
+        Assert.SkipWhen(ScenarioFixture.IsForeign, "Its provisioner is the sandbox's.");
         await using ScenarioCluster cluster = await CreateAsync(spec => spec.Storage.StorageClassName = "gone-fast");
 
         await UntilDegradedAsync(cluster, "PodUnschedulable", "there is no storage class gone-fast");
@@ -32,7 +32,7 @@ public sealed class TroubleTests(ScenarioSite site)
     }
 
     [Fact]
-    public async Task Resources_that_no_node_has_are_told_and_may_be_lowered()
+    public async Task Unschedulable_resource_requests_are_reported_and_can_be_lowered()
     {
         await using ScenarioCluster cluster = await CreateAsync(spec => spec.Resources = new V1ResourceRequirements
         {
@@ -46,7 +46,7 @@ public sealed class TroubleTests(ScenarioSite site)
     }
 
     [Fact]
-    public async Task A_node_selector_that_fits_no_node_is_told_and_may_be_taken_back()
+    public async Task An_unmatched_node_selector_is_reported_and_can_be_removed()
     {
         await using ScenarioCluster cluster = await CreateAsync(spec => spec.Scheduling = new SchedulingSpec
         {
@@ -60,7 +60,7 @@ public sealed class TroubleTests(ScenarioSite site)
     }
 
     [Fact]
-    public async Task An_image_that_does_not_exist_is_told_and_may_be_changed()
+    public async Task A_missing_image_is_reported_and_can_be_corrected()
     {
         await using ScenarioCluster cluster = await CreateAsync(spec => spec.Image = "kv-nod:3.7.1");
 
@@ -71,7 +71,7 @@ public sealed class TroubleTests(ScenarioSite site)
     }
 
     [Fact]
-    public async Task What_the_api_refuses_to_take_makes_the_specification_invalid()
+    public async Task An_object_rejected_by_the_API_server_marks_the_spec_invalid()
     {
         await using ScenarioCluster cluster = await CreateAsync(spec => spec.PodMetadata = new PodMetadataSpec
         {
@@ -89,7 +89,7 @@ public sealed class TroubleTests(ScenarioSite site)
     }
 
     [Fact]
-    public async Task Objects_of_somebody_else_are_told_and_left_as_they_are()
+    public async Task Conflicting_foreign_objects_are_reported_and_left_unchanged()
     {
         await using ScenarioCluster cluster = await CreateAsync(spec => spec.Tls = new TlsSpec
         {
@@ -139,7 +139,7 @@ public sealed class TroubleTests(ScenarioSite site)
     }
 
     [Fact]
-    public async Task A_secret_of_the_user_that_lacks_its_keys_is_told_and_a_cluster_without_it_can_be_deleted()
+    public async Task An_incomplete_user_Secret_is_reported_and_does_not_block_deletion()
     {
         string secret = site.NextName("theirs");
         ScenarioCluster cluster = await CreateAsync(spec => spec.Tls = new TlsSpec

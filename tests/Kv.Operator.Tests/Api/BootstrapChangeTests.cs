@@ -22,7 +22,7 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
     [InlineData(Named)]
     [InlineData(InVolume)]
     [InlineData(InStore)]
-    public async Task Each_source_alone_is_taken_and_the_revision_is_raised(string bootstrap)
+    public async Task Each_single_source_is_accepted_and_bumpRevision_is_defaulted(string bootstrap)
     {
         JsonObject made = await server.Client.GetAsync(await CreateAsync(bootstrap));
 
@@ -40,7 +40,7 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
         """{"fromSnapshot":{"location":{"persistentVolumeClaim":{"claimName":"b","path":"../c"}}}}""",
         "location.persistentVolumeClaim.path must be a relative path")]
     [InlineData("""{"fromSnapshot":{"name":"a","bumpRevision":-1}}""", "bumpRevision")]
-    public async Task What_says_nothing_or_too_much_is_refused(string bootstrap, string message)
+    public async Task An_empty_or_ambiguous_bootstrap_is_rejected(string bootstrap, string message)
     {
         var refused = await Assert.ThrowsAsync<ApiFaultException>(() => CreateAsync(bootstrap));
 
@@ -52,7 +52,7 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
     [InlineData(Named, """{"fromSnapshot":{"bumpRevision":7}}""", "cannot be changed")]
     [InlineData(Named, "null", "spec.bootstrap cannot be added to or removed from")]
     [InlineData("null", Named, "spec.bootstrap cannot be added to or removed from")]
-    public async Task It_cannot_be_changed_afterwards(string bootstrap, string patch, string message)
+    public async Task The_bootstrap_spec_is_immutable(string bootstrap, string patch, string message)
     {
         string path = await CreateAsync(bootstrap);
 

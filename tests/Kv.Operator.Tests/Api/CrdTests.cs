@@ -14,7 +14,7 @@ public sealed class CrdTests
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void Files_say_what_the_types_say(string name)
+    public void CRD_files_are_up_to_date(string name)
     {
         string path = Path.Combine(Folder(), name);
         string text = CrdFiles.All().Single(file => file.Name == name).Text;
@@ -25,7 +25,7 @@ public sealed class CrdTests
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void Files_are_read_as_they_were_meant(string name)
+    public void CRD_files_parse_back_to_their_definitions(string name)
     {
         JsonNode read = Assert.Single(KubernetesYaml.ToJson(File.ReadAllText(Path.Combine(Folder(), name))));
         V1CustomResourceDefinition meant =
@@ -38,7 +38,7 @@ public sealed class CrdTests
     }
 
     [Fact]
-    public void Every_list_and_text_that_people_write_has_a_bound()
+    public void Every_list_and_string_in_a_spec_has_a_maximum_size()
     {
         string[] unbounded =
             [.. CrdFiles.Definitions.SelectMany(each => Unbounded(each.Spec.Names.Kind, SpecOf(each)))];
@@ -46,7 +46,7 @@ public sealed class CrdTests
     }
 
     [Fact]
-    public void A_spec_of_five_lines_is_filled_in()
+    public void A_minimal_spec_gets_defaults()
     {
         V1KvCluster cluster = KubernetesYaml.Deserialize<V1KvCluster>(
             """

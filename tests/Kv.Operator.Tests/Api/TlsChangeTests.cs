@@ -14,7 +14,7 @@ public sealed class TlsChangeTests(ApiServerFixture server) : IClassFixture<ApiS
     [InlineData("""{"client":{},"peer":{}}""", """{"tls":null}""", "spec.tls cannot be added to or removed from")]
     [InlineData("""{"client":{}}""", """{"tls":{"peer":{}}}""", "spec.tls.client and spec.tls.peer cannot be added")]
     [InlineData("""{"client":{},"peer":{}}""", """{"tls":{"client":null}}""", "spec.tls.client and spec.tls.peer")]
-    public async Task Encryption_is_neither_turned_on_nor_off(string tls, string patch, string message)
+    public async Task TLS_cannot_be_enabled_or_disabled_after_creation(string tls, string patch, string message)
     {
         string path = await CreateAsync(tls);
 
@@ -24,7 +24,7 @@ public sealed class TlsChangeTests(ApiServerFixture server) : IClassFixture<ApiS
     }
 
     [Fact]
-    public async Task Names_that_certificates_are_for_may_change()
+    public async Task Extra_certificate_names_can_be_changed()
     {
         string path = await CreateAsync("""{"client":{},"peer":{}}""");
 

@@ -65,7 +65,7 @@ public sealed partial class AlertTests : IDisposable
     }
 
     [Fact]
-    public async Task Alerts_that_are_left_out_are_left_out()
+    public async Task Disabled_alerts_are_not_rendered()
     {
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(
             ChartFiles.Operator, "--values", Path.Combine(ChartFiles.Operator, "ci", "monitoring-values.yaml"));
@@ -77,7 +77,7 @@ public sealed partial class AlertTests : IDisposable
 
     /// <summary>A missing metric means an alert that never fires or an empty panel.</summary>
     [Fact]
-    public async Task Alerts_and_dashboards_are_made_of_figures_that_are_told()
+    public async Task Alerts_and_dashboards_use_only_existing_metrics()
     {
         string sources = string.Join('\n', SourceFolders
             .SelectMany(folder => Directory.EnumerateFiles(
@@ -90,7 +90,7 @@ public sealed partial class AlertTests : IDisposable
         ];
         string[] used =
         [
-            .. expressions.SelectMany(FiguresOf).Select(name => Suffix().Replace(name, "")).Distinct().Except(OfOthers),
+            .. expressions.SelectMany(MetricsOf).Select(name => Suffix().Replace(name, "")).Distinct().Except(OfOthers),
         ];
 
         Assert.InRange(used.Length, 30, 200);
@@ -98,7 +98,7 @@ public sealed partial class AlertTests : IDisposable
     }
 
     /// <summary>The metric names in an expression.</summary>
-    internal static IEnumerable<string> FiguresOf(string expression) =>
+    internal static IEnumerable<string> MetricsOf(string expression) =>
         Figure().Matches(expression).Select(match => match.Value);
 
     public void Dispose()

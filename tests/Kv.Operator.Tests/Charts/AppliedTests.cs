@@ -18,7 +18,7 @@ public sealed class AppliedTests(ApiServerFixture api) : IClassFixture<ApiServer
 
     [Theory]
     [MemberData(nameof(ValueSets))]
-    public async Task An_api_server_takes_what_is_rendered(string valueSet)
+    public async Task The_API_server_accepts_the_rendered_charts(string valueSet)
     {
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(
             ChartFiles.ChartOf(valueSet), "--values", Path.Combine(ChartFiles.Folder, valueSet));
@@ -27,7 +27,7 @@ public sealed class AppliedTests(ApiServerFixture api) : IClassFixture<ApiServer
     }
 
     [Fact]
-    public async Task An_api_server_takes_the_manifest_for_people_without_helm()
+    public async Task The_API_server_accepts_the_plain_install_manifest()
     {
         IReadOnlyList<JsonObject> all = YamlReader.Read(
             await File.ReadAllTextAsync(Path.Combine(ChartFiles.Folder, "install.yaml")));

@@ -13,7 +13,7 @@ public sealed class ChartRightsTests : IDisposable
     private readonly Helm _helm = new();
 
     [Fact]
-    public async Task All_rules_are_given_and_no_other()
+    public async Task The_chart_grants_exactly_the_required_RBAC_rules()
     {
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(ChartFiles.Operator);
 
@@ -21,7 +21,7 @@ public sealed class ChartRightsTests : IDisposable
     }
 
     [Fact]
-    public async Task The_lease_is_in_the_namespace_of_the_operator_alone()
+    public async Task Lease_permissions_are_limited_to_the_operator_namespace()
     {
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(ChartFiles.Operator);
 
@@ -32,7 +32,7 @@ public sealed class ChartRightsTests : IDisposable
     }
 
     [Fact]
-    public async Task For_some_namespaces_nothing_is_allowed_anywhere_else()
+    public async Task With_watchNamespaces_roles_are_limited_to_those_namespaces()
     {
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(
             ChartFiles.Operator, "--set", "watchNamespaces={team-a,team-b},rbac.clusterReads=false");
@@ -51,7 +51,7 @@ public sealed class ChartRightsTests : IDisposable
     }
 
     [Fact]
-    public async Task For_some_namespaces_what_is_read_of_the_cluster_is_nodes_and_classes()
+    public async Task With_watchNamespaces_the_ClusterRole_covers_only_cluster_scoped_resources()
     {
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(
             ChartFiles.Operator, "--set", "watchNamespaces={team-a}");
@@ -62,7 +62,7 @@ public sealed class ChartRightsTests : IDisposable
     }
 
     [Fact]
-    public async Task Every_binding_is_to_a_role_that_is_there_and_to_the_account_of_the_pod()
+    public async Task Every_binding_links_an_existing_role_to_the_service_account_of_the_pod()
     {
         foreach (string values in new[] { "rbac.create=true", "watchNamespaces={team-a}" })
         {

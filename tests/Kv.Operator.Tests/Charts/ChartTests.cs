@@ -43,7 +43,7 @@ public sealed class ChartTests : IDisposable
 
     [Theory]
     [MemberData(nameof(ValueSets))]
-    public async Task Helm_3_makes_the_same_of_a_chart(string valueSet)
+    public async Task Helm_3_renders_the_same_output(string valueSet)
     {
         using var older = new Helm(program: "helm3");
         Assert.StartsWith("v3.", await older.RunAsync("version", "--short"), StringComparison.Ordinal);
@@ -64,7 +64,7 @@ public sealed class ChartTests : IDisposable
     }
 
     [Fact]
-    public async Task A_release_whose_name_no_cluster_can_have_is_refused()
+    public async Task A_release_name_too_long_for_a_cluster_is_rejected()
     {
         string said = await _helm.FailAsync("template", new string('a', 41), ChartFiles.Cluster);
 
@@ -117,7 +117,7 @@ public sealed class ChartTests : IDisposable
     /// <summary>Selectors are immutable, so they must not contain the chart's version.</summary>
     [Theory]
     [MemberData(nameof(ValueSets))]
-    public async Task Pods_are_chosen_by_what_never_changes(string valueSet)
+    public async Task Selectors_use_only_immutable_labels(string valueSet)
     {
         foreach (JsonObject each in await RenderAsync(valueSet))
         {
@@ -133,7 +133,7 @@ public sealed class ChartTests : IDisposable
     }
 
     [Fact]
-    public async Task The_pod_that_tests_a_release_is_no_operator_to_the_service()
+    public async Task The_Service_does_not_select_the_Helm_test_pod()
     {
         IReadOnlyList<JsonObject> rendered = await RenderAsync("kv-operator/ci/default-values.yaml");
         JsonObject service = rendered.Single(each => IsOf(each, "Service"));
@@ -144,7 +144,7 @@ public sealed class ChartTests : IDisposable
     }
 
     [Fact]
-    public async Task A_digest_goes_before_a_tag_and_a_registry_before_both_images()
+    public async Task A_digest_overrides_the_tag_and_the_registry_prefixes_both_images()
     {
         JsonObject container = (await RenderAsync("kv-operator/ci/airgap-values.yaml"))
             .Single(each => IsOf(each, "Deployment")).Items("spec", "template", "spec", "containers").Single();
@@ -173,7 +173,7 @@ public sealed class ChartTests : IDisposable
     /// <summary>Kubernetes allows names that YAML takes for numbers.</summary>
     [Theory]
     [MemberData(nameof(ValueSets))]
-    public async Task Names_are_texts_even_if_they_look_like_numbers(string valueSet)
+    public async Task Names_stay_strings_even_if_they_look_like_numbers(string valueSet)
     {
         string name = valueSet.StartsWith("kv-cluster", StringComparison.Ordinal) ? "e1" : "1e1";
         string said = await _helm.RunAsync(
@@ -203,7 +203,7 @@ public sealed class ChartTests : IDisposable
     [InlineData("""{"tls":{"peer":{}}}""", "http")]
     [InlineData("""{"tls":{"client":{}}}""", "https")]
     [InlineData("""{"tls":{"client":{"issuer":"CertManager"}}}""", "https")]
-    public async Task Clients_are_told_the_scheme_that_is_served(string spec, string scheme)
+    public async Task The_install_notes_show_the_served_URL_scheme(string spec, string scheme)
     {
         string said = await _helm.RunAsync(
             "install", "store", ChartFiles.Cluster, "--dry-run=client", "--set-json", $"spec={spec}");
@@ -215,7 +215,7 @@ public sealed class ChartTests : IDisposable
     [Theory]
     [InlineData("default", "service.namespace=$(POD_NAMESPACE),k8s.namespace.name=$(POD_NAMESPACE)", false)]
     [InlineData("extras", "k8s.pod.name=$(POD_NAME),team=storage", true)]
-    public async Task What_the_operator_exports_says_whose_it_is(string values, string attributes, bool isExported)
+    public async Task Operator_telemetry_has_resource_attributes(string values, string attributes, bool isExported)
     {
         JsonObject container = (await RenderAsync($"kv-operator/ci/{values}-values.yaml"))
             .Single(each => IsOf(each, "Deployment")).Items("spec", "template", "spec", "containers").Single();
@@ -230,7 +230,7 @@ public sealed class ChartTests : IDisposable
 
     /// <summary>Uninstalling the operator must not delete the data of all clusters.</summary>
     [Fact]
-    public async Task Definitions_stay_unless_somebody_wants_them_to_go()
+    public async Task CRDs_are_kept_on_uninstall_by_default()
     {
         JsonObject[] kept = [.. (await RenderAsync("kv-operator/ci/default-values.yaml")).Where(IsDefinition)];
         JsonObject[] going =
@@ -243,7 +243,7 @@ public sealed class ChartTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_made_from_something_else_is_as_it_would_be_made_now()
+    public async Task Generated_chart_files_are_up_to_date()
     {
         using var folder = new TempDirectory();
         string copy = folder["charts"];

@@ -20,7 +20,7 @@ public sealed class DashboardTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void Panels_have_titles_units_and_places_of_their_own(string name)
+    public void Panels_have_titles_units_and_distinct_positions(string name)
     {
         JsonObject dashboard = JsonFields.ParseObject(File.ReadAllText(Path.Combine(Folder, name)));
         JsonObject[] panels = [.. PanelsOf(dashboard)];
@@ -41,7 +41,7 @@ public sealed class DashboardTests : IDisposable
 
     /// <summary>Clusters with the same name in different namespaces must not be merged.</summary>
     [Fact]
-    public void What_is_shown_by_cluster_is_shown_by_namespace_too()
+    public void Queries_by_cluster_also_group_by_namespace()
     {
         JsonObject[] asked =
         [
@@ -59,7 +59,7 @@ public sealed class DashboardTests : IDisposable
     }
 
     [Fact]
-    public async Task A_config_map_has_each_as_it_is()
+    public async Task Each_dashboard_is_in_a_ConfigMap_unchanged()
     {
         JsonObject[] maps =
         [

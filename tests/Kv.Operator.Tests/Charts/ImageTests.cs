@@ -18,7 +18,7 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task An_image_runs_its_program_as_nobody_and_says_how_it_is(string name)
+    public async Task An_image_runs_as_non_root_and_has_the_expected_metadata(string name)
     {
         JsonObject config = await images.InspectAsync(name);
 
@@ -73,7 +73,7 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
     }
 
     [Fact]
-    public async Task The_node_of_the_image_serves_on_a_root_that_cannot_be_written()
+    public async Task The_node_image_serves_with_a_read_only_root_file_system()
     {
         using var data = new TempDirectory();
         File.SetUnixFileMode(data.Path, (UnixFileMode)0x1FF);
@@ -129,7 +129,7 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
     }
 
     [Fact]
-    public async Task The_operator_of_the_image_knows_its_definitions()
+    public async Task The_operator_image_prints_its_CRDs()
     {
         string written = await Tool.RunAsync(
             BuiltImages.Command(await images.MountAsync("operator"), null, "/app/kv-operator", "crds"),

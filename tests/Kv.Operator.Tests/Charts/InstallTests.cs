@@ -89,7 +89,7 @@ public sealed partial class InstallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task In_some_namespaces_an_operator_needs_nothing_outside_of_them()
+    public async Task An_operator_with_watchNamespaces_needs_no_access_to_other_namespaces()
     {
         await _kubectl.RunAsync("create", "namespace", "team-a");
         await _helm.RunAsync(
@@ -121,7 +121,7 @@ public sealed partial class InstallTests : IAsyncLifetime
                 Log = _log.Enqueue,
             },
             TestContext.Current.CancellationToken);
-        _sandbox.Server.Parts.Access.Heard = (who, question, isAllowed) =>
+        _sandbox.Server.Parts.Access.OnDecision = (who, question, isAllowed) =>
         {
             if (who.Name.StartsWith("system:serviceaccount:kv-operator:", StringComparison.Ordinal) && !isAllowed)
                 _refused[$"{question.Verb} {question.Group}/{question.Resource}"] = true;

@@ -11,7 +11,7 @@ public sealed class NetworkTests : IDisposable
     private readonly Helm _helm = new();
 
     [Fact]
-    public async Task A_policy_lets_in_what_is_served_and_lets_out_what_is_called()
+    public async Task The_NetworkPolicy_allows_the_required_ingress_and_egress()
     {
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(
             ChartFiles.Operator, "--set", "networkPolicy.enabled=true,networkPolicy.egress.enabled=true",
@@ -36,7 +36,7 @@ public sealed class NetworkTests : IDisposable
     }
 
     [Fact]
-    public async Task Monitors_choose_what_there_is_and_a_port_that_it_has()
+    public async Task Monitors_select_existing_pods_and_ports()
     {
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(
             ChartFiles.Operator, "--values", Path.Combine(ChartFiles.Operator, "ci", "monitoring-values.yaml"));
@@ -68,7 +68,7 @@ public sealed class NetworkTests : IDisposable
     }
 
     [Fact]
-    public async Task A_budget_lets_one_operator_go_at_a_time_and_any_that_is_not_ready()
+    public async Task The_PDB_allows_evicting_one_operator_at_a_time_and_any_unready_one()
     {
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(
             ChartFiles.Operator, "--values", Path.Combine(ChartFiles.Operator, "ci", "ha-values.yaml"));

@@ -21,7 +21,7 @@ public sealed class SchemaTests : IDisposable
 
     [Theory]
     [MemberData(nameof(ValueSets))]
-    public async Task Kubernetes_knows_the_objects_of_a_value_set(string valueSet)
+    public async Task Rendered_objects_match_the_Kubernetes_schemas(string valueSet)
     {
         string[] policies = valueSet.StartsWith("kv-operator", StringComparison.Ordinal) ? Policies : [];
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(
@@ -36,7 +36,7 @@ public sealed class SchemaTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_of_another_type_is_told()
+    public async Task A_field_of_the_wrong_type_is_reported()
     {
         string[] said = await CheckAsync([JsonFields.ParseObject(
             """

@@ -77,7 +77,7 @@ public sealed class UninstallTests : IAsyncLifetime
             new SandboxOptions
             {
                 Directory = _folder["sandbox"],
-                KubernetesPrograms = Kv.Sandbox.ControlPlane.KubernetesPrograms.Folder,
+                UpstreamControlPlane = Kv.Sandbox.ControlPlane.UpstreamControlPlane.Folder,
                 Images = new ImageTable().Add("kvoperator/kv-node", StoreNode.Program)
                     .Add("kvoperator/kv-operator", OperatorRun.Program),
                 BackoffFirst = TimeSpan.FromMilliseconds(200),

@@ -91,7 +91,7 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
     }
 
     [Fact]
-    public async Task A_second_up_says_that_one_runs()
+    public async Task A_second_up_reports_the_running_sandbox()
     {
         foreach (string[] words in new[] { new[] { "up" }, ["up", "--detach"] })
         {

@@ -33,7 +33,7 @@ public sealed class UpDownTests : IDisposable
     }
 
     [Fact]
-    public async Task An_interrupt_ends_up_and_leaves_nothing()
+    public async Task SIGINT_stops_the_up_command_and_leaves_nothing_behind()
     {
         using Process process = _sandbox.Start("up", _sandbox.Write("solo.yaml", SandboxProgram.OneMember));
         await SandboxProgram.ReadUntilAsync(process, "Press Ctrl-C to stop");
@@ -63,7 +63,7 @@ public sealed class UpDownTests : IDisposable
     }
 
     [Fact]
-    public async Task What_a_killed_sandbox_left_is_cleared_away_by_the_next_up_and_by_down()
+    public async Task Up_and_down_clean_up_after_a_killed_sandbox()
     {
         (int code, string said) = await UpAsync();
         Assert.True(code == 0, said);
@@ -83,7 +83,7 @@ public sealed class UpDownTests : IDisposable
     }
 
     [Fact]
-    public async Task A_manifest_that_is_refused_is_told_and_leaves_nothing()
+    public async Task A_rejected_manifest_is_reported_and_leaves_nothing_behind()
     {
         string wrong = _sandbox.Write("wrong.yaml", SandboxProgram.OneMember.Replace(
             "replicas: 1", "replicas: 12", StringComparison.Ordinal));
@@ -103,7 +103,7 @@ public sealed class UpDownTests : IDisposable
     [InlineData("- a\n- b", "is not a valid manifest: A document is not a mapping.")]
     [InlineData("? { a: b }\n: c", "is not a valid manifest: Keys must be strings.")]
     [InlineData("kind: KvCluster", "each document needs apiVersion, kind and metadata.name")]
-    public async Task A_file_that_is_no_manifest_is_told_at_once(string text, string expected)
+    public async Task An_invalid_manifest_file_is_reported_before_startup(string text, string expected)
     {
         (int code, string said) = await _sandbox.RunAsync("up", _sandbox.Write("bad.yaml", text));
 
@@ -114,7 +114,7 @@ public sealed class UpDownTests : IDisposable
     }
 
     [Fact]
-    public async Task Wrong_words_and_missing_files_are_told()
+    public async Task Unknown_arguments_and_missing_files_are_reported()
     {
         (int code, string said) = await _sandbox.RunAsync("up", "--detached");
         Assert.Equal(1, code);
@@ -134,7 +134,7 @@ public sealed class UpDownTests : IDisposable
     }
 
     [Fact]
-    public async Task A_folder_of_somebody_else_is_left_alone()
+    public async Task A_folder_that_is_not_a_sandbox_is_left_unchanged()
     {
         Directory.CreateDirectory(_sandbox.Folder);
         string precious = Path.Combine(_sandbox.Folder, "thesis.txt");

@@ -8,7 +8,7 @@ public sealed partial class ApiReferenceTests
     private const string Rewrite = "KV_REWRITE";
 
     [Fact]
-    public async Task The_reference_of_the_api_says_what_the_types_say()
+    public async Task The_API_reference_is_up_to_date()
     {
         string path = Path.Combine(ChartFiles.Root, "docs", "api.md");
         string text = ApiReference.Write();

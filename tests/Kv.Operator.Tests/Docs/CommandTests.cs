@@ -38,9 +38,10 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
     }
 
     [Fact]
-    public void The_tests_that_are_named_are_there_and_speak_of_the_command()
+    public void Tests_named_in_the_command_table_exist_and_mention_the_command()
     {
-        foreach ((string begins, How how) in CommandTable.Lines.Where(line => line.How.File.Length > 0))
+        foreach ((string begins, Verification how) in CommandTable.Lines.Where(
+            line => line.Verification.File.Length > 0))
         {
             string source = File.ReadAllText(Path.Combine(ChartFiles.Root, "tests", how.File));
             Assert.Matches($@"\[(Fact|Theory)[^;]*? {how.Method}\(", source);
@@ -51,7 +52,7 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
 
     /// <summary>The docs cite tests as evidence, so those tests must exist.</summary>
     [Fact]
-    public void The_tests_that_the_comparison_names_are_there()
+    public void Test_classes_named_in_the_docs_exist()
     {
         string pages = string.Join('\n', DocPage.All
             .Where(page => page.Name.StartsWith("docs/", StringComparison.Ordinal)).Select(page => page.Text));
@@ -82,7 +83,7 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
             """));
         string[] commands =
         [
-            .. DocCommand.All.Where(command => CommandTable.HowOf(command) is { IsRun: true })
+            .. DocCommand.All.Where(command => CommandTable.VerificationOf(command) is { IsRun: true })
                 .Select(command => command.Text).Distinct(),
         ];
 

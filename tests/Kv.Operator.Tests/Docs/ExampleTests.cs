@@ -31,7 +31,7 @@ public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<A
 
     [Theory]
     [MemberData(nameof(Examples))]
-    public async Task An_example_is_taken(string document, string yaml)
+    public async Task A_documented_example_is_accepted(string document, string yaml)
     {
         if (yaml.StartsWith(ChartValues, StringComparison.Ordinal))
         {

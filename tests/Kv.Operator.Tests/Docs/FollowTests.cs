@@ -14,7 +14,7 @@ namespace Kv.Operator.Tests.Docs;
 
 /// <summary>Follows the documentation from top to bottom on a cluster with a running operator: the exact commands of
 /// the pages, the runbooks and Helm's notes, with the real helm, kubectl and etcdctl.</summary>
-[Collection(PatientCollection.Name)]
+[Collection(UntimedScenarioCollection.Name)]
 public sealed class FollowTests : IAsyncLifetime
 {
     private const string OperatorReadme = "charts/kv-operator/README.md";
@@ -79,7 +79,7 @@ public sealed class FollowTests : IAsyncLifetime
     private Kubectl _kubectl = null!;
 
     [Fact]
-    public void What_needs_an_operator_stands_where_it_is_followed()
+    public void Commands_that_need_an_operator_are_only_on_tested_pages()
     {
         string[] pages =
         [
@@ -89,7 +89,7 @@ public sealed class FollowTests : IAsyncLifetime
         DocCommand[] followed = [.. pages.SelectMany(Of), .. Runbooks()];
 
         Assert.DoesNotContain(DocCommand.All, each => each.Text != WithoutHelm
-            && CommandTable.HowOf(each) is { NeedsOperator: true } && !followed.Contains(each));
+            && CommandTable.VerificationOf(each) is { NeedsOperator: true } && !followed.Contains(each));
     }
 
     [Fact]
@@ -207,11 +207,11 @@ public sealed class FollowTests : IAsyncLifetime
     /// <summary>A page's runnable commands, excluding the alternative installation without Helm.</summary>
     internal static IEnumerable<DocCommand> Of(string document) => DocCommand.All.Where(command =>
         command.Document == document && command.Text != WithoutHelm
-        && CommandTable.HowOf(command) is { IsRun: true } or { NeedsOperator: true });
+        && CommandTable.VerificationOf(command) is { IsRun: true } or { NeedsOperator: true });
 
     private static IEnumerable<DocCommand> Runbooks() => DocCommand.All.Where(command =>
         command.Document.Contains("/runbooks/", StringComparison.Ordinal)
-        && CommandTable.HowOf(command) is { NeedsOperator: true });
+        && CommandTable.VerificationOf(command) is { NeedsOperator: true });
 
     /// <summary>The commands in Helm's installation notes, with --watch removed so that they end.</summary>
     private static DocCommand[] NotesIn(string said)

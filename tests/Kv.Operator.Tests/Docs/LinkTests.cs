@@ -25,7 +25,7 @@ public sealed partial class LinkTests
     [InlineData("## 1. Use `kv-node`, now\n[a](#1-use-kv-node-now)", false)]
     [InlineData("# Twice\n# Twice\n[a](#twice-1)", false)]
     [InlineData("`^[a-z](pattern)$`", false)]
-    public void Broken_links_are_told_from_working_ones(string text, bool isBroken) =>
+    public void Broken_links_are_distinguished_from_working_ones(string text, bool isBroken) =>
         Assert.Equal(isBroken, BrokenLinks(new DocPage("docs/example.md", text)).Any());
 
     [Theory]

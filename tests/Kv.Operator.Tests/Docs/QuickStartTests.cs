@@ -6,7 +6,7 @@ namespace Kv.Operator.Tests.Docs;
 
 /// <summary>Follows the instructions that need no Kubernetes. The programs are already built, so <c>dotnet run</c>
 /// starts them directly, in a temporary directory.</summary>
-[Collection(PatientCollection.Name)]
+[Collection(UntimedScenarioCollection.Name)]
 public sealed class QuickStartTests : IDisposable
 {
     internal const string StandalonePage = "docs/standalone.md";

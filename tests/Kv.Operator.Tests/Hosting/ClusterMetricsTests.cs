@@ -8,7 +8,7 @@ namespace Kv.Operator.Tests.Hosting;
 public sealed class ClusterMetricsTests
 {
     [Fact]
-    public void A_cluster_is_told_as_its_status_says()
+    public void Cluster_metrics_reflect_the_status()
     {
         using var metrics = new RuntimeMetrics();
         List<V1KvCluster> clusters = [Demo()];
@@ -36,7 +36,7 @@ public sealed class ClusterMetricsTests
     }
 
     [Fact]
-    public void Nothing_is_told_of_a_cluster_that_is_gone_or_of_a_reason_that_was()
+    public void Series_of_deleted_clusters_and_past_reasons_are_removed()
     {
         using var metrics = new RuntimeMetrics();
         List<V1KvCluster> clusters = [Demo()];
@@ -55,7 +55,7 @@ public sealed class ClusterMetricsTests
 
     /// <summary>The reason label distinguishes a cluster that is still forming from an outage.</summary>
     [Fact]
-    public void A_cluster_without_a_quorum_is_told_with_the_reason()
+    public void A_cluster_without_quorum_is_reported_with_the_reason()
     {
         using var metrics = new RuntimeMetrics();
         V1KvCluster demo = Demo();
@@ -72,7 +72,7 @@ public sealed class ClusterMetricsTests
     }
 
     [Fact]
-    public void Backups_that_are_missing_or_fail_are_told_until_there_is_a_good_one()
+    public void Missing_or_failed_backups_are_reported_until_one_succeeds()
     {
         using var metrics = new RuntimeMetrics();
         V1KvCluster demo = Demo();

@@ -47,7 +47,7 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
     /// <summary>Counts all API server requests, including Lease renewals; calls to members are not counted. The status
     /// page is viewed meanwhile and must cause no requests.</summary>
     [Fact]
-    public async Task A_hundred_clusters_that_are_as_wanted_cost_next_to_nothing()
+    public async Task A_hundred_converged_clusters_use_few_resources()
     {
         string space = await fixture.NamespaceAsync();
         await using var fleet = new FakeFleet(fixture.Client, space, net: 88);

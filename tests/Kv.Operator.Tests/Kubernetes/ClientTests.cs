@@ -61,7 +61,7 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_list_that_expires_half_way_is_asked_for_again_in_one()
+    public async Task An_expired_paged_list_is_retried_without_paging()
     {
         _server.On(
             $"GET {Pods}",
@@ -77,7 +77,7 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_wants_only_the_metadata_says_so()
+    public async Task A_metadata_only_list_sets_the_Accept_header()
     {
         _server.On($"GET {Pods}", Answers.Json(Answers.PodList("9", "")));
 
@@ -88,7 +88,7 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Creates_replaces_and_writes_the_status_apart()
+    public async Task Create_update_and_status_update_are_separate_requests()
     {
         _server.On($"POST {Pods}", Answers.Json(Answers.Pod("a", "1"), 201));
         _server.On($"PUT {Pods}/a", Answers.Json(Answers.Pod("a", "2")));
@@ -107,7 +107,7 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Patches_say_how_they_are_to_be_read()
+    public async Task Patches_send_their_content_type()
     {
         _server.On($"PATCH {Pods}/a", Answers.Json(Answers.Pod("a", "2")));
         var pod = new V1Pod { Metadata = { Name = "a", NamespaceProperty = "n" } };
@@ -134,7 +134,7 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Apply_sends_what_it_owns_by_force_and_takes_201_for_success()
+    public async Task Apply_forces_ownership_and_accepts_201()
     {
         _server.On($"PATCH {Pods}/a", Answers.Json(Answers.Pod("a", "1"), 201));
         _server.On($"PATCH {Pods}/a/status", Answers.Json(Answers.Pod("a", "2")));
@@ -160,7 +160,7 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Deletes_that_very_object()
+    public async Task Delete_sends_preconditions_and_options()
     {
         _server.On($"DELETE {Pods}/a", Answers.Json("""{"kind":"Status","apiVersion":"v1","status":"Success"}"""));
         _server.On($"DELETE {Pods}/b", Answers.Status(409, "Conflict", "the UID in the precondition does not match"));
@@ -185,7 +185,7 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_the_server_finds_wrong_is_told_with_its_fields()
+    public async Task A_validation_error_includes_its_field_causes()
     {
         const string Details = """
             {"name":"a","kind":"Pod",
@@ -202,7 +202,7 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refusal_by_something_before_the_server_is_told_too()
+    public async Task An_error_from_a_proxy_is_reported()
     {
         _server.On($"GET {Pods}/a", async context =>
         {
@@ -250,7 +250,7 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_eviction_that_the_budget_forbids_is_told_at_once()
+    public async Task An_eviction_blocked_by_a_PDB_fails_without_a_retry()
     {
         _server.On(
             $"POST {Pods}/a/eviction",
@@ -276,7 +276,7 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_change_is_made_again_on_what_somebody_else_has_written()
+    public async Task A_conflicting_update_is_retried_on_the_latest_version()
     {
         _server.On(
             $"GET {Pods}/a", Answers.Json(Answers.Pod("a", "1")), Answers.Json(Answers.Pod("a", "2")));

@@ -13,7 +13,7 @@ public sealed class ConfigurationTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task A_pod_uses_its_service_account_and_reads_its_token_anew()
+    public async Task A_pod_uses_its_service_account_and_reloads_its_token()
     {
         using var authority = new TestAuthority("cluster");
         Write("token", "first\n");
@@ -36,7 +36,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_refused_token_is_read_anew_at_once()
+    public async Task A_rejected_token_is_reloaded_at_once()
     {
         Write("token", "first");
         var credential = new TokenFileCredential(PathOf("token"), _time);
@@ -101,7 +101,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public async Task Of_two_files_the_first_to_name_a_thing_counts_and_paths_start_at_their_file()
+    public async Task The_first_kubeconfig_wins_and_paths_are_relative_to_their_own_file()
     {
         Directory.CreateDirectory(PathOf("other"));
         Write("a", "current-context: x\ncontexts: [{name: x, context: {cluster: c, user: u}}]");
@@ -129,7 +129,7 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("contexts: [{name: a}, {name: b}]", "no current context. Available: a, b")]
     [InlineData("current-context: q\ncontexts: [{name: a}]", "no context 'q'. Available: a")]
     [InlineData("current-context: a\ncontexts: [{name: a, context: {cluster: z}}]", "no cluster 'z'. Available: none")]
-    public void What_is_wrong_with_a_file_is_said(string text, string expected)
+    public void An_invalid_kubeconfig_is_reported(string text, string expected)
     {
         var refusal = Assert.Throws<KubeConfigException>(() => Read(text));
 
@@ -143,7 +143,7 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("{exec: {apiVersion: client.authentication.k8s.io/v1}}", "no command")]
     [InlineData(
         "{exec: {apiVersion: client.authentication.k8s.io/v1, command: x, interactiveMode: Always}}", "terminal")]
-    public void What_a_user_cannot_do_here_is_said(string user, string expected)
+    public void Unsupported_user_settings_are_reported(string user, string expected)
     {
         var refusal = Assert.Throws<KubeConfigException>(() => Read(Simple(user)));
 
@@ -156,7 +156,7 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("{server: 'http://x', certificate-authority-data: '!'}", "base64")]
     [InlineData("{server: 'http://x', certificate-authority-data: YWJj}", "no certificate")]
     [InlineData("{server: 'http://x', certificate-authority: gone.crt}", "gone.crt")]
-    public void What_is_wrong_with_a_cluster_is_said(string cluster, string expected)
+    public void Invalid_cluster_settings_are_reported(string cluster, string expected)
     {
         var refusal = Assert.Throws<KubeConfigException>(() => Read(Simple("{token: t}", cluster)));
 
@@ -164,7 +164,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_plugin_is_told_of_the_cluster_and_gives_a_token_until_it_expires()
+    public async Task An_exec_plugin_gets_cluster_info_and_its_token_is_cached_until_expiry()
     {
         using var authority = new TestAuthority("cluster");
         string data = Convert.ToBase64String(authority.Pem);
@@ -231,7 +231,7 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData(
         """echo '{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{}}'""",
         "neither a token nor a certificate")]
-    public async Task A_plugin_that_fails_is_told_of(string script, string expected)
+    public async Task A_failing_exec_plugin_is_reported(string script, string expected)
     {
         Script("plugin", script);
         var config = Read(Simple("{exec: {apiVersion: client.authentication.k8s.io/v1, command: ./plugin}}"));
@@ -242,7 +242,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_plugin_that_is_not_there_is_told_of_with_its_hint()
+    public async Task A_missing_exec_plugin_is_reported_with_its_install_hint()
     {
         var config = Read(Simple(
             "{exec: {apiVersion: client.authentication.k8s.io/v1, command: no-such-plugin, installHint: Get it.}}"));

@@ -18,12 +18,12 @@ public sealed class ControllerTests : IAsyncLifetime
 
     private readonly PetController _controller = new();
     private readonly WatchFeed _feed = new();
-    private ClientBench _bench = null!;
+    private ClientFixture _bench = null!;
     private OperatorRuntime _runtime = null!;
 
     public async ValueTask InitializeAsync()
     {
-        _bench = await ClientBench.StartAsync();
+        _bench = await ClientFixture.StartAsync();
         _bench.Server.On($"WATCH {Pets}", _feed.Answer);
         var settings = new OperatorSettings { Name = "test" };
         _runtime = new OperatorRuntime(
@@ -33,7 +33,7 @@ public sealed class ControllerTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _bench.DisposeAsync();
 
     [Fact]
-    public async Task Each_object_is_reconciled_at_the_start_and_when_what_is_wanted_changes()
+    public async Task Each_object_is_reconciled_at_startup_and_on_spec_changes()
     {
         Start(pets: [Pet("rex", "1"), Pet("tom", "2")]);
         Assert.Equal(
@@ -52,7 +52,7 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_failure_is_tried_again_for_ever_and_a_success_forgets_it()
+    public async Task Failures_are_retried_indefinitely_and_success_resets_the_backoff()
     {
         _controller.OnReconcile = (pet, _) => throw new IOException("no route");
         Start(pets: [Pet("rex", "1")]);
@@ -76,7 +76,7 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_bug_in_a_controller_is_a_failure_too_and_counted_apart()
+    public async Task An_unexpected_exception_is_retried_and_counted_as_a_panic()
     {
         _controller.OnReconcile = (_, _) => throw new InvalidOperationException("bug");
         Start(pets: [Pet("rex", "1")]);
@@ -90,7 +90,7 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_cannot_be_met_is_not_tried_again_until_it_changes()
+    public async Task A_terminal_error_is_not_retried_until_the_object_changes()
     {
         _controller.OnReconcile = (_, _) => throw new TerminalReconcileException("no such storage class");
         Start(pets: [Pet("rex", "1")]);
@@ -107,7 +107,7 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_time_to_come_back_is_kept_though_something_happens_before()
+    public async Task A_scheduled_requeue_survives_an_earlier_reconcile()
     {
         _controller.OnReconcile = (pet, _) =>
             Task.FromResult(ReconciliationResult<Pet>.Success(pet, Pause));
@@ -124,7 +124,7 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_failure_that_says_when_to_come_back_is_taken_at_its_word()
+    public async Task A_failure_with_a_requeue_delay_is_retried_after_that_delay()
     {
         _controller.OnReconcile = (pet, _) => Task.FromResult(
             ReconciliationResult<Pet>.Failure(pet, "not yet", requeueAfter: Pause));
@@ -138,7 +138,7 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_pass_that_takes_too_long_is_ended_and_tried_again()
+    public async Task A_reconcile_that_times_out_is_cancelled_and_retried()
     {
         _controller.OnReconcile = async (pet, cancelled) =>
         {
@@ -179,7 +179,7 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_a_controller_does_to_its_copy_is_not_in_the_cache()
+    public async Task Changing_the_reconciled_object_does_not_change_the_cache()
     {
         _controller.OnReconcile = (pet, _) =>
         {
@@ -194,7 +194,7 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_finalizer_is_put_on_first_and_taken_off_when_it_is_through()
+    public async Task A_finalizer_is_added_first_and_removed_when_it_completes()
     {
         var finalizer = new PetFinalizer(_controller);
         var steps = new Queue<TimeSpan?>([TimeSpan.FromSeconds(5), null]);
@@ -223,7 +223,7 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_change_of_what_an_object_controls_is_worth_a_pass_over_it()
+    public async Task A_change_to_an_owned_object_reconciles_its_owner()
     {
         const string Pods = "/api/v1/pods";
         var pods = new WatchFeed();
@@ -249,7 +249,7 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_change_of_what_an_object_refers_to_is_worth_a_pass_over_it()
+    public async Task A_change_to_a_referenced_object_triggers_a_reconcile()
     {
         const string Secrets = "/api/v1/secrets";
         var secrets = new WatchFeed();

@@ -43,7 +43,7 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
     }
 
     [Fact]
-    public async Task An_object_lives_from_its_creation_to_its_end()
+    public async Task An_object_is_created_updated_and_deleted()
     {
         var secret = new V1Secret { Metadata = Named("s") };
         secret.StringData = new Dictionary<string, string> { ["k"] = "v" };
@@ -68,7 +68,7 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
     }
 
     [Fact]
-    public async Task To_apply_the_same_again_changes_nothing_and_what_is_left_out_goes()
+    public async Task Apply_is_idempotent_and_removes_omitted_fields()
     {
         V1ConfigMap Map(params string[] keys) => new()
         {
@@ -87,7 +87,7 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
     }
 
     [Fact]
-    public async Task A_field_that_the_schema_forbids_is_told_with_its_name()
+    public async Task A_schema_violation_names_the_field()
     {
         var pet = new Pet { Metadata = Named("rex"), Spec = { Food = "stones" } };
 
@@ -99,7 +99,7 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
     }
 
     [Fact]
-    public async Task An_informer_follows_what_is_done()
+    public async Task An_informer_tracks_changes()
     {
         using var stop = new CancellationTokenSource();
         var options = new InformerOptions { Namespaces = [_space], LabelSelector = Label };

@@ -53,7 +53,7 @@ public sealed class EventTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_same_again_counts_up_the_event_that_is_there_until_it_has_been_quiet()
+    public async Task A_repeated_event_increments_its_series_until_a_quiet_period()
     {
         const string Patch = "PATCH /apis/events.k8s.io/v1/namespaces/n/events/a.1";
         _server.On(Patch, Answers.Json("""{"kind":"Event","metadata":{"name":"a.1","namespace":"n"}}"""));
@@ -73,7 +73,7 @@ public sealed class EventTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_event_that_has_expired_at_the_server_is_written_anew()
+    public async Task An_event_that_expired_on_the_server_is_recreated()
     {
         _recorder.Publish(Pod, "Waiting", "for quorum");
         _recorder.Publish(Pod, "Waiting", "for quorum"); // the patch gets a 404
@@ -82,7 +82,7 @@ public sealed class EventTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Decisions_are_written_however_many_there_are()
+    public async Task Normal_events_are_not_rate_limited()
     {
         for (int each = 1; each <= 100; each++)
             _recorder.Publish(Pod, "Reason", $"decision {each}");
@@ -117,7 +117,7 @@ public sealed class EventTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_was_told_before_the_end_is_written()
+    public async Task Dispose_flushes_pending_events()
     {
         for (int each = 0; each < 10; each++)
             _recorder.Publish(Pod, "Reason", $"note {each}");

@@ -14,10 +14,10 @@ public sealed class InformerTests : IAsyncLifetime
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
     private readonly Channel<EntityChange<V1Pod>> _changes = Channel.CreateBounded<EntityChange<V1Pod>>(1000);
-    private ClientBench _bench = null!;
+    private ClientFixture _bench = null!;
     private Informer<V1Pod> _informer = null!;
 
-    public async ValueTask InitializeAsync() => _bench = await ClientBench.StartAsync();
+    public async ValueTask InitializeAsync() => _bench = await ClientFixture.StartAsync();
 
     public ValueTask DisposeAsync() => _bench.DisposeAsync();
 
@@ -79,7 +79,7 @@ public sealed class InformerTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_happened_while_a_watch_was_too_old_is_found_by_comparing(bool inStream)
+    public async Task Changes_missed_by_an_expired_watch_are_found_by_relisting(bool inStream)
     {
         string a = Answers.PodItem("a", "1");
         string list = Answers.PodList("9", "", a, Answers.PodItem("b", "2"), Answers.PodItem("c", "3"));
@@ -102,7 +102,7 @@ public sealed class InformerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_whose_every_watch_is_too_old_is_not_stormed()
+    public async Task Repeatedly_expired_watches_back_off()
     {
         _bench.Server.On(List, Answers.Json(Answers.PodList("9", "")));
         _bench.Server.On(Watch, Answers.Status(410, "Expired", "too old"));
@@ -126,7 +126,7 @@ public sealed class InformerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_failing_list_is_tried_again_and_later_each_time()
+    public async Task A_failing_list_is_retried_with_backoff()
     {
         _bench.Server.On(
             List,
@@ -147,7 +147,7 @@ public sealed class InformerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_silent_connection_is_given_up_and_made_anew()
+    public async Task A_silent_watch_times_out_and_reconnects()
     {
         _bench.Server.On(List, Answers.Json(Answers.PodList("9", "", Answers.PodItem("a", "1"))));
         _bench.Server.On(
@@ -215,7 +215,7 @@ public sealed class InformerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task All_objects_are_shown_again_from_time_to_time()
+    public async Task All_objects_are_resynced_periodically()
     {
         _bench.Server.On(List, Answers.Json(Answers.PodList("9", "", Answers.PodItem("a", "1"))));
         _bench.Server.On(Watch, new WatchFeed().Answer);
@@ -242,18 +242,19 @@ public sealed class InformerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_object_that_cannot_be_read_is_passed_over_by_itself()
+    public async Task An_unparsable_object_is_skipped_without_affecting_others()
     {
         _bench.Server.On(List, Answers.Json(Answers.PodList(
-            "9", "", Spoilt(Answers.PodItem("a", "1")), Answers.PodItem("b", "2"))));
+            "9", "", Malformed(Answers.PodItem("a", "1")), Answers.PodItem("b", "2"))));
         var feed = new WatchFeed().Send(
-            Answers.Event("MODIFIED", Spoilt(Answers.Pod("b", "10"))), Answers.Event("ADDED", Answers.Pod("c", "11")));
+            Answers.Event("MODIFIED", Malformed(Answers.Pod("b", "10"))),
+            Answers.Event("ADDED", Answers.Pod("c", "11")));
         _bench.Server.On(Watch, feed.Answer, new WatchFeed().Answer);
         Start();
 
         Assert.Equal(["Added b 2", "Added c 11"], await ToldAsync(2));
         Assert.Equal("2", _informer.Get(new ObjectKey("n", "b"))?.ResourceVersion());
-        feed.Send(Answers.Event("DELETED", Spoilt(Answers.Pod("b", "12")))).End();
+        feed.Send(Answers.Event("DELETED", Malformed(Answers.Pod("b", "12")))).End();
 
         Assert.Equal(["Deleted b 2"], await ToldAsync(1));
         Assert.Equal("12", (await _bench.Server.RequestAsync(Watch, 2)).Query("resourceVersion"));
@@ -261,12 +262,12 @@ public sealed class InformerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_a_later_list_has_and_nobody_can_read_is_not_gone()
+    public async Task An_object_that_is_unparsable_in_a_relist_stays_cached()
     {
         _bench.Server.On(
             List,
             Answers.Json(Answers.PodList("9", "", Answers.PodItem("a", "1"), Answers.PodItem("b", "2"))),
-            Answers.Json(Answers.PodList("99", "", Spoilt(Answers.PodItem("a", "50")), Answers.PodItem("b", "60"))));
+            Answers.Json(Answers.PodList("99", "", Malformed(Answers.PodItem("a", "50")), Answers.PodItem("b", "60"))));
         _bench.Server.On(Watch, Answers.Status(410, "Expired", "too old"), new WatchFeed().Answer);
         Start();
 
@@ -293,7 +294,7 @@ public sealed class InformerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_several_namespaces_the_one_that_is_not_heard_of_counts()
+    public async Task Time_since_contact_is_that_of_the_stalest_namespace()
     {
         const string Other = "/api/v1/namespaces/m/pods";
         _bench.Server.On(List, Answers.Json(Answers.PodList("9", "")));
@@ -313,7 +314,7 @@ public sealed class InformerTests : IAsyncLifetime
     }
 
     /// <summary>Makes the pod unreadable by replacing a list with a number.</summary>
-    private static string Spoilt(string pod) => pod.Replace("[]", "7", StringComparison.Ordinal);
+    private static string Malformed(string pod) => pod.Replace("[]", "7", StringComparison.Ordinal);
 
     private void Start(
         InformerOptions? options = null, Action<Informer<V1Pod>>? prepare = null, KubernetesClient? client = null)
@@ -352,7 +353,7 @@ public sealed class InformerTests : IAsyncLifetime
 
         public ValueTask<ClientIdentity> GetAsync(CancellationToken cancelled) =>
             Interlocked.Increment(ref _asked) > 1
-                ? ValueTask.FromResult(ClientIdentity.Nobody)
+                ? ValueTask.FromResult(ClientIdentity.Anonymous)
                 : throw new TaskCanceledException("No connection in time.", new TimeoutException());
 
         public void Reject(ClientIdentity identity)

@@ -7,20 +7,20 @@ namespace Kv.Operator.Tests.Kubernetes;
 
 public sealed class LeaderElectionTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Deadline = ElectionBench.Deadline;
+    private static readonly TimeSpan Deadline = ElectionFixture.Deadline;
 
-    private ElectionBench _bench = null!;
+    private ElectionFixture _bench = null!;
 
     private ManualTime Time => _bench.Time;
 
     private LeaseServer Leases => _bench.Leases;
 
-    public async ValueTask InitializeAsync() => _bench = await ElectionBench.StartAsync();
+    public async ValueTask InitializeAsync() => _bench = await ElectionFixture.StartAsync();
 
     public ValueTask DisposeAsync() => _bench.DisposeAsync();
 
     [Fact]
-    public async Task The_first_leads_and_keeps_saying_so()
+    public async Task The_first_candidate_acquires_and_renews_the_lease()
     {
         var elector = Elector("a");
         await elector.AcquireAsync(_bench.Stop).WaitAsync(Deadline);
@@ -42,7 +42,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Another_takes_over_when_it_has_seen_no_sign_for_as_long_as_the_lease_is_good_by_its_own_clock()
+    public async Task A_standby_takes_over_after_the_lease_duration_by_its_own_clock()
     {
         await Elector("a").AcquireAsync(_bench.Stop).WaitAsync(Deadline);
         var b = Elector("b", new ManualTimeAhead(Time)); // its wall clock is a day ahead
@@ -64,7 +64,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_leader_whose_lease_was_taken_knows_at_its_next_turn()
+    public async Task A_leader_detects_a_lost_lease_at_its_next_renewal()
     {
         var a = Elector("a");
         await a.AcquireAsync(_bench.Stop).WaitAsync(Deadline);
@@ -98,7 +98,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     /// <summary>Other candidates can see the Lease as soon as it is written, even if the response is delayed.
     /// </summary>
     [Fact]
-    public async Task A_lease_counts_from_when_it_was_asked_for()
+    public async Task The_lease_duration_starts_when_the_request_is_sent()
     {
         var answered = new TaskCompletionSource();
         Leases.MayAnswer = answered.Task;
@@ -116,7 +116,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_request_that_is_not_answered_does_not_keep_a_standby_from_the_next()
+    public async Task A_standby_retries_after_a_request_times_out()
     {
         Leases.IsDown = true;
         var acquiring = Elector("a").AcquireAsync(_bench.Stop);
@@ -131,16 +131,16 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_election_hangs_only_once_it_has_begun()
+    public async Task The_stall_timer_starts_only_with_the_election()
     {
         var a = Elector("a");
         Time.Advance(TimeSpan.FromMinutes(5));
-        Assert.Equal(TimeSpan.Zero, a.SinceTurn);
+        Assert.Equal(TimeSpan.Zero, a.SinceAttempt);
 
         await a.AcquireAsync(_bench.Stop).WaitAsync(Deadline);
         Time.Advance(TimeSpan.FromMinutes(1));
 
-        Assert.Equal(TimeSpan.FromMinutes(1), a.SinceTurn);
+        Assert.Equal(TimeSpan.FromMinutes(1), a.SinceAttempt);
     }
 
     [Fact]
@@ -159,7 +159,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_many_who_try_at_once_one_leads()
+    public async Task Exactly_one_concurrent_candidate_becomes_leader()
     {
         var acquiring = Enumerable.Range(0, 8).Select(each => Elector($"e{each}").AcquireAsync(_bench.Stop)).ToList();
 

@@ -9,7 +9,7 @@ namespace Kv.Operator.Tests.Kubernetes;
 public sealed class ModelTests
 {
     [Fact]
-    public void What_a_newer_server_has_put_into_an_object_survives_reading_and_writing()
+    public void Unknown_fields_survive_a_round_trip()
     {
         const string Pod = """
             {"apiVersion":"v1","kind":"Pod","metadata":{"name":"a","namespace":"n","uid":"u","futureMeta":{"x":[1]}},
@@ -61,7 +61,7 @@ public sealed class ModelTests
     }
 
     [Fact]
-    public void What_is_not_a_time_is_refused_as_bad_JSON() =>
+    public void An_invalid_timestamp_throws_JsonException() =>
         Assert.Throws<JsonException>(() =>
             KubernetesJson.Deserialize<V1ObjectMeta>("""{"creationTimestamp":"soon"}"""));
 
@@ -77,7 +77,7 @@ public sealed class ModelTests
     [InlineData("25%", false)]
     [InlineData("2", false)]
     [InlineData(2, true)]
-    public void A_number_stays_a_number_and_a_text_a_text(object value, bool isInt)
+    public void IntOrString_keeps_its_JSON_type(object value, bool isInt)
     {
         string json = JsonSerializer.Serialize(value);
 
@@ -96,14 +96,14 @@ public sealed class ModelTests
     [InlineData("100n", "0.1u")]
     [InlineData("1.5Gi", "1536Mi")]
     [InlineData("+2", "2")]
-    public void Amounts_are_equal_if_their_values_are(string left, string right)
+    public void Quantities_are_equal_by_value(string left, string right)
     {
         Assert.Equal(new ResourceQuantity(left), new ResourceQuantity(right));
         Assert.Equal(new ResourceQuantity(left).GetHashCode(), new ResourceQuantity(right).GetHashCode());
     }
 
     [Fact]
-    public void Amounts_are_ordered_by_value_not_by_text()
+    public void Quantities_are_ordered_by_value()
     {
         Assert.True(new ResourceQuantity("9Gi") < new ResourceQuantity("10Gi"));
         Assert.True(new ResourceQuantity("1G") < new ResourceQuantity("1Gi"));
@@ -118,7 +118,7 @@ public sealed class ModelTests
     [InlineData("1Kib")]
     [InlineData(" 1")]
     [InlineData("9999999999999999999Ei")]
-    public void What_is_no_amount_is_kept_but_has_no_value(string text)
+    public void An_invalid_quantity_keeps_its_text_but_has_no_value(string text)
     {
         Assert.False(ResourceQuantity.TryParse(text, out _));
         var read = KubernetesJson.Deserialize<ResourceQuantity>(JsonSerializer.Serialize(text));
@@ -127,7 +127,7 @@ public sealed class ModelTests
     }
 
     [Fact]
-    public void A_schema_says_additional_properties_as_a_schema_or_as_a_choice()
+    public void AdditionalProperties_is_a_schema_or_a_boolean()
     {
         const string Schema = """{"type":"object","additionalProperties":{"type":"string"},"default":{"a":1}}""";
 

@@ -16,7 +16,7 @@ public sealed class ReconcileSpanTests
     private const string Pets = "/apis/example.io/v1/pets";
 
     [Fact]
-    public async Task Each_pass_is_a_span_with_what_came_of_it_and_what_was_done()
+    public async Task Each_reconcile_is_a_span_with_its_result_and_actions()
     {
         await using var collector = OtlpCollector.Start();
         await using FakeApiServer server = await FakeApiServer.StartAsync();

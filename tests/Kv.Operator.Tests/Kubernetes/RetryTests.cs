@@ -28,7 +28,7 @@ public sealed class RetryTests : IAsyncLifetime
     [Theory]
     [InlineData(429, "TooManyRequests")]
     [InlineData(503, "ServiceUnavailable")]
-    public async Task A_server_that_is_busy_is_asked_again_when_it_says(int code, string reason)
+    public async Task A_request_is_retried_after_the_RetryAfter_delay(int code, string reason)
     {
         using var client = Client();
         _server.On(
@@ -47,7 +47,7 @@ public sealed class RetryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_that_is_busy_and_says_nothing_of_when_is_not_asked_again()
+    public async Task A_server_error_without_RetryAfter_is_not_retried()
     {
         using var client = Client();
         _server.On($"POST {Pods}", Answers.Status(500, "InternalError", "etcdserver: request timed out"));
@@ -123,7 +123,7 @@ public sealed class RetryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Requests_beyond_the_burst_are_spread()
+    public async Task Requests_beyond_the_burst_are_throttled()
     {
         using var client = Client(
             new KubernetesClientConfiguration { Host = _server.Url, QueriesPerSecond = 2, Burst = 3 });

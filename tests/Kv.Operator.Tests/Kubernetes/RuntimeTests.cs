@@ -14,10 +14,10 @@ public sealed class RuntimeTests : IAsyncLifetime
         {"metadata":{"resourceVersion":"9"},"items":[{"metadata":{"name":"rex","namespace":"n","resourceVersion":"1"}}]}
         """;
 
-    private static readonly TimeSpan Deadline = ElectionBench.Deadline;
+    private static readonly TimeSpan Deadline = ElectionFixture.Deadline;
 
     private readonly PetController _controller = new();
-    private ElectionBench _bench = null!;
+    private ElectionFixture _bench = null!;
 
     private FakeApiServer Server => _bench.Server;
 
@@ -25,7 +25,7 @@ public sealed class RuntimeTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _bench = await ElectionBench.StartAsync();
+        _bench = await ElectionFixture.StartAsync();
         Server.On("WATCH /apis/example.io/v1/pets", new WatchFeed().Answer);
     }
 
@@ -100,7 +100,7 @@ public sealed class RuntimeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_loses_the_lead_stops_its_workers_and_ends_without_touching_the_lease()
+    public async Task Losing_leadership_stops_the_workers_and_leaves_the_lease_unchanged()
     {
         var cancelled = new TaskCompletionSource();
         _controller.OnReconcile = async (pet, token) =>
@@ -138,7 +138,7 @@ public sealed class RuntimeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Health_readiness_and_figures_are_served()
+    public async Task Health_readiness_and_metrics_are_served()
     {
         var address = new IPEndPoint(IPAddress.Parse("127.4.7.2"), 0);
         var (live, ready) = (new HealthChecks(), new HealthChecks());
@@ -147,7 +147,8 @@ public sealed class RuntimeTests : IAsyncLifetime
         live.Add("lane", () => null);
         _bench.Metrics.Meter.CreateCounter<long>("kv_test_total", description: "A \"test\"\nof two lines").Add(
             3, new KeyValuePair<string, object?>("name", "a\"b\\c"));
-        await using var site = await OperatorSite.StartAsync(address, address, live, ready, _bench.Metrics.Exporter);
+        await using var site =
+            await OperatorHttpServer.StartAsync(address, address, live, ready, _bench.Metrics.Exporter);
         using var http = new HttpClient { BaseAddress = site.Addresses[0] };
 
         Assert.Equal("ok", await http.GetStringAsync("/healthz"));
@@ -168,7 +169,7 @@ public sealed class RuntimeTests : IAsyncLifetime
 
     /// <summary>Scrapes can overlap, for example from two Prometheus servers.</summary>
     [Fact]
-    public void Who_reads_the_figures_while_another_begins_to_gets_all_of_them()
+    public void A_scrape_is_complete_even_if_another_starts_concurrently()
     {
         Thread? other = null;
         using var isRead = new ManualResetEventSlim();

@@ -23,7 +23,7 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public async Task Only_the_clusters_own_authority_vouches_for_the_server()
+    public async Task Only_the_cluster_CA_is_trusted_for_the_server()
     {
         using var stranger = new TestAuthority("stranger");
         await using var server = await ServerAsync(_authority, Address);
@@ -34,7 +34,7 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public async Task The_server_must_bear_its_name_or_the_one_that_is_configured()
+    public async Task The_server_certificate_must_match_the_host_or_the_configured_name()
     {
         await using var server = await ServerAsync(_authority, "kube.example");
 
@@ -49,7 +49,7 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_new_authority_is_found_in_its_file()
+    public async Task A_changed_CA_file_is_reloaded()
     {
         using var next = new TestAuthority("next");
         string path = Path.Combine(_folder.Path, "ca.crt");
@@ -65,7 +65,7 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_certificate_is_shown_and_a_renewed_one_after_it()
+    public async Task A_client_certificate_is_presented_and_reloaded_after_renewal()
     {
         var time = new ManualTime();
         var pair = _authority.Issue("first");

@@ -8,11 +8,11 @@ public sealed class WatchTests : IAsyncLifetime
     private const string Route = "WATCH /api/v1/namespaces/n/pods";
 
     private readonly WatchFeed _feed = new();
-    private ClientBench _bench = null!;
+    private ClientFixture _bench = null!;
 
     public async ValueTask InitializeAsync()
     {
-        _bench = await ClientBench.StartAsync();
+        _bench = await ClientFixture.StartAsync();
         _bench.Server.On(Route, _feed.Answer);
     }
 
@@ -47,7 +47,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_event_may_be_large_and_come_in_pieces_and_in_any_order_of_its_parts()
+    public async Task Large_fragmented_events_are_parsed_in_any_field_order()
     {
         string filler = new('x', 300_000);
         string pod = Answers.Pod("a", "4", $$""","status":{"message":"{{filler}}"}""");
@@ -65,7 +65,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_watch_from_too_long_ago_ends_with_what_the_server_says()
+    public async Task An_expired_watch_throws_the_Gone_status()
     {
         await using var events = Watch(new WatchOptions { Namespace = "n", ResourceVersion = "3" });
         _feed.Send(Answers.Expired());
@@ -77,7 +77,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_watch_that_is_refused_ends_with_what_the_server_says()
+    public async Task A_forbidden_watch_throws_the_server_status()
     {
         _bench.Server.On("WATCH /api/v1/pods", Answers.Status(403, "Forbidden", "pods is forbidden"));
         await using var events = Watch(new WatchOptions());
@@ -114,7 +114,7 @@ public sealed class WatchTests : IAsyncLifetime
     [InlineData("""{"type":"ADDED"}""")]
     [InlineData("""["ADDED"]""")]
     [InlineData("<html>")]
-    public async Task What_is_not_a_watch_is_an_error(string line)
+    public async Task A_malformed_watch_event_is_an_error(string line)
     {
         await using var events = Watch(new WatchOptions { Namespace = "n" });
         _feed.Send(line);
@@ -123,7 +123,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Silence_beyond_what_is_usual_ends_the_watch()
+    public async Task An_idle_watch_times_out()
     {
         await using var events = Watch(new WatchOptions { Namespace = "n", IdleMax = TimeSpan.FromSeconds(40) });
         _feed.Send(Answers.Event("ADDED", Answers.Pod("a", "4")));
@@ -140,7 +140,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_watch_ends_when_its_reader_wants()
+    public async Task Cancellation_ends_a_watch()
     {
         using var stop = new CancellationTokenSource();
         var options = new WatchOptions { Namespace = "n" };

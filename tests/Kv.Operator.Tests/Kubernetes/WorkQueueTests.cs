@@ -19,7 +19,7 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
-    public async Task A_key_that_waits_is_there_once()
+    public async Task Queued_keys_are_deduplicated()
     {
         _queue.Add("a");
         _queue.Add("b");
@@ -30,7 +30,7 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
-    public async Task A_key_added_while_it_is_worked_on_comes_again_when_that_is_done_and_not_before()
+    public async Task A_key_added_during_processing_is_requeued_after_Done()
     {
         _queue.Add("a");
         string key = await TakeAsync();
@@ -45,7 +45,7 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
-    public async Task Of_several_times_the_earliest_counts()
+    public async Task The_earliest_of_several_delays_wins()
     {
         _queue.AddAfter("a", TimeSpan.FromSeconds(30));
         _queue.AddAfter("a", TimeSpan.FromSeconds(10));
@@ -61,7 +61,7 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
-    public async Task Work_in_between_does_not_cancel_what_is_to_come()
+    public async Task Processing_a_key_does_not_cancel_its_delayed_add()
     {
         _queue.AddAfter("a", TimeSpan.FromSeconds(10));
         _queue.Add("a");
@@ -73,7 +73,7 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
-    public void A_failing_key_waits_twice_as_long_each_time_up_to_a_limit_and_for_ever()
+    public void Backoff_doubles_up_to_a_limit_and_never_stops_retrying()
     {
         var pauses = Enumerable.Range(0, 100).Select(_ => _queue.AddRateLimited("a")).ToList();
 
@@ -85,7 +85,7 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
-    public async Task Waits_of_months_are_waited()
+    public async Task Delays_of_months_are_supported()
     {
         _queue.AddAfter("a", TimeSpan.FromDays(100));
 
@@ -96,11 +96,11 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
-    public void What_nobody_works_on_cannot_be_done() =>
+    public void Done_throws_for_a_key_that_is_not_being_processed() =>
         Assert.Throws<InvalidOperationException>(() => _queue.Done("a"));
 
     [Fact]
-    public async Task Its_figures_tell_of_waiting_and_of_work()
+    public async Task Metrics_report_queue_and_work_durations()
     {
         _queue.Add("a");
         _queue.Add("b");
@@ -130,7 +130,7 @@ public sealed class WorkQueueTests : IDisposable
     /// was last taken is eventually delivered, and only added keys are delivered.</summary>
     [Theory]
     [Seeds(100)]
-    public async Task Keeps_its_promises_whatever_happens(int seed)
+    public async Task Random_operations_preserve_the_queue_invariants(int seed)
     {
         var random = new Random(seed);
         var owed = new HashSet<string>();

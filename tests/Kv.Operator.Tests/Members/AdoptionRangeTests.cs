@@ -34,15 +34,17 @@ public sealed class AdoptionRangeTests
         var options = OperatorOptions.Parse([$"--adoption-ranges={ranges}"], _ => null, out _);
         using var world = new SnapshotHarness();
         using var channels = new MemberChannels(TimeProvider.System);
-        var reader = new SourceReader(world.Api, new GrpcMemberCalls(channels, TimeProvider.System), login: null);
+        var reader =
+            new AdoptionSourceReader(world.Api, new GrpcMemberClient(channels, TimeProvider.System), login: null);
         var layout = new ClusterLayout(cluster, options.Defaults);
 
-        SourceLook? look = await reader.LookAsync(
-            layout, WantedReader.Read(layout, new PlanTimes()), new ClusterRecord(), [], CancellationToken.None);
+        SourceObservation? look = await reader.LookAsync(
+            layout, DesiredStateReader.Read(layout, new PlanTimeouts()), new ClusterRecord(), [],
+            CancellationToken.None);
 
         Assert.Equal(isAllowed, listener.Pending());
-        Assert.Equal(Obstacle.EtcdUnreachable, look!.Found.Obstacle);
-        Assert.Equal(!isAllowed, look.Found.Trouble.Contains("--adoption-ranges", StringComparison.Ordinal));
+        Assert.Equal(Obstacle.EtcdUnreachable, look!.Observed.Obstacle);
+        Assert.Equal(!isAllowed, look.Observed.Trouble.Contains("--adoption-ranges", StringComparison.Ordinal));
     }
 
     [Theory]

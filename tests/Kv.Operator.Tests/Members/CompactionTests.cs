@@ -12,7 +12,7 @@ public sealed class CompactionTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task All_history_before_the_present_revision_is_given_up_and_waited_for()
+    public async Task Compaction_is_physical_and_at_the_current_revision()
     {
         var keys = new Keys();
 
@@ -26,7 +26,7 @@ public sealed class CompactionTests
     /// <summary>A full database accepts no writes, so a second attempt compacts to the same revision. Another client
     /// may also compact first.</summary>
     [Fact]
-    public async Task What_was_given_up_before_or_by_somebody_else_meanwhile_is_as_good()
+    public async Task An_already_compacted_revision_counts_as_success()
     {
         var keys = new Keys
         {
@@ -42,7 +42,7 @@ public sealed class CompactionTests
     [InlineData(StatusCode.Unavailable)]
     [InlineData(StatusCode.PermissionDenied)]
     [InlineData(StatusCode.ResourceExhausted)]
-    public async Task Any_other_refusal_is_one(StatusCode code)
+    public async Task Any_other_error_fails_the_compaction(StatusCode code)
     {
         var keys = new Keys { Refusal = new Status(code, "no") };
 
@@ -54,7 +54,7 @@ public sealed class CompactionTests
     /// <summary>The operator waits for physical compaction so that defragmentation frees more space. On a large
     /// database that takes longer than a membership change.</summary>
     [Fact]
-    public async Task A_large_store_is_given_its_time()
+    public async Task Compaction_has_a_deadline_of_minutes()
     {
         var keys = new Keys();
 
@@ -72,7 +72,7 @@ public sealed class CompactionTests
         var member = new MemberEndpoint("demo-0", new Uri($"http://{server.EndPoints[0]}"), "demo-0");
         using var over = new CancellationTokenSource(Patience);
 
-        await new GrpcMemberCalls(channels, TimeProvider.System).CompactAsync(member, over.Token);
+        await new GrpcMemberClient(channels, TimeProvider.System).CompactAsync(member, over.Token);
     }
 
     private sealed class Keys : KV.KVBase

@@ -24,7 +24,7 @@ public sealed class ForeignCallTests
     /// <summary>In TLS 1.3 the server checks the client certificate after the client considers the handshake complete,
     /// and its alert is often lost.</summary>
     [Fact]
-    public async Task One_that_ends_the_connection_after_it_was_shown_a_certificate_may_not_trust_it()
+    public async Task A_disconnect_after_the_handshake_suggests_an_untrusted_client_certificate()
     {
         using var listener = new TcpListener(IPAddress.Parse("127.91.7.2"), port: 0);
         listener.Start();
@@ -40,7 +40,7 @@ public sealed class ForeignCallTests
     }
 
     [Fact]
-    public async Task One_that_is_not_there_is_not_said_to_distrust_anybody()
+    public async Task An_unreachable_member_is_not_reported_as_a_trust_failure()
     {
         using var listener = new TcpListener(IPAddress.Parse("127.91.7.2"), port: 0);
         listener.Start();
@@ -57,10 +57,10 @@ public sealed class ForeignCallTests
         using var channels = new MemberChannels(TimeProvider.System);
         var endpoint = new MemberEndpoint("old-0", new Uri($"https://127.91.7.2:{port}"), "etcd.site")
         {
-            Trust = new MemberTrust(Authority.Certificate, Leaf.Certificate, Leaf.Key),
+            Trust = new TlsCredentials(Authority.Certificate, Leaf.Certificate, Leaf.Key),
         };
         return await Assert.ThrowsAsync<MemberCallException>(() =>
-            new GrpcMemberCalls(channels, TimeProvider.System).AskForeignAsync(endpoint, CancellationToken.None));
+            new GrpcMemberClient(channels, TimeProvider.System).AskForeignAsync(endpoint, CancellationToken.None));
     }
 
     // Completes each TLS handshake, then closes the connection without an alert.

@@ -19,7 +19,7 @@ public sealed class MemberChannelsTests
 
     /// <summary>Pods are called by IP address, but their certificates contain DNS names.</summary>
     [Fact]
-    public async Task A_member_is_asked_at_its_address_by_the_name_in_its_certificate()
+    public async Task A_member_is_dialed_by_address_with_its_host_name_as_SNI()
     {
         (string? asked, bool hasShown) = await GreetAsync("*.demo-peers.space.svc.cluster.local");
 
@@ -50,7 +50,7 @@ public sealed class MemberChannelsTests
         using var channels = new MemberChannels(TimeProvider.System);
         var endpoint = new MemberEndpoint("demo-0", new Uri($"https://127.91.7.1:{port}"), Host)
         {
-            Trust = new MemberTrust(authority.Certificate, leaf.Certificate, leaf.Key),
+            Trust = new TlsCredentials(authority.Certificate, leaf.Certificate, leaf.Key),
         };
         using var over = new CancellationTokenSource(Patience);
         using var call = new Maintenance.MaintenanceClient(channels.For(endpoint)).StatusAsync(

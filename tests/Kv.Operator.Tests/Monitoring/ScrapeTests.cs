@@ -37,7 +37,7 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
     ];
 
     [Fact]
-    public async Task Every_panel_shows_something_of_a_cluster_and_of_an_etcd_and_nothing_fires()
+    public async Task Every_panel_has_data_for_a_cluster_and_an_etcd_and_no_alert_fires()
     {
         await site.ApplyAsync(
             "demo",
@@ -155,7 +155,7 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
     {
         IReadOnlyList<string> told = await site.Prometheus.NamesAsync();
         string[] used =
-            [.. site.Rules.SelectMany(rule => AlertTests.FiguresOf(rule.Text("expr")!)).Distinct()];
+            [.. site.Rules.SelectMany(rule => AlertTests.MetricsOf(rule.Text("expr")!)).Distinct()];
         Assert.InRange(used.Length, 20, 100);
         return [.. used.Except(NotWhileWell).Except(told)];
     }

@@ -31,7 +31,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
     };
 
     [Fact]
-    public async Task What_can_be_staged_fires_when_it_is_and_not_before()
+    public async Task Each_reproducible_alert_fires_only_after_its_fault_is_injected()
     {
         var staged = new List<string>(NotStaged.Keys);
         await StageAsync(

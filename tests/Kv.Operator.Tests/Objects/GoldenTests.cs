@@ -26,7 +26,7 @@ public sealed class GoldenTests
 
     [Theory]
     [MemberData(nameof(Specs))]
-    public void Objects_are_as_written(string name)
+    public void Objects_match_the_golden_files(string name)
     {
         ClusterLayout layout = Layout(name);
         string path = Path.Combine(Folder(), name + ".objects.yaml");
@@ -55,7 +55,7 @@ public sealed class GoldenTests
     }
 
     [Fact]
-    public void The_hash_says_what_members_share_and_nothing_else()
+    public void The_pod_hash_covers_only_settings_shared_by_all_members()
     {
         ClusterLayout layout = Layout("small");
         string hash = MemberPod.HashOf(layout);
@@ -74,7 +74,7 @@ public sealed class GoldenTests
     }
 
     [Fact]
-    public void What_members_export_is_of_the_cluster_and_what_is_given_goes_before_it()
+    public void Member_telemetry_identifies_the_cluster_and_user_variables_override_it()
     {
         V1KvCluster cluster = KubernetesJson.Clone(Layout("small").Cluster);
         string silent = MemberPod.HashOf(new ClusterLayout(cluster, new OperatorDefaults()));
@@ -95,7 +95,7 @@ public sealed class GoldenTests
     }
 
     [Fact]
-    public void A_newer_operator_restarts_nobody()
+    public void A_newer_default_version_does_not_change_the_pod_hash()
     {
         V1KvCluster cluster = KubernetesJson.Clone(Layout("small").Cluster);
         cluster.Status.Image = "kvoperator/kv-node:3.7.1";
@@ -163,7 +163,7 @@ public sealed class GoldenTests
         {
             JsonObject json = KubernetesJson.SerializeToNode<object>(each).AsObject();
             json.Remove("status");
-            text.Append("---\n").Append(YamlText.Write(json));
+            text.Append("---\n").Append(YamlWriter.Write(json));
         }
 
         return text.ToString();

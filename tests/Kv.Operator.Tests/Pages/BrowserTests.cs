@@ -44,14 +44,14 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
         })()
         """;
 
-    public static TheoryData<string> Scenes => [.. PageScenes.All.Keys];
+    public static TheoryData<string> Scenes => [.. PageSamples.All.Keys];
 
     [Theory]
     [MemberData(nameof(Scenes))]
     public async Task Each_scene_can_be_read_in_light_and_dark_and_on_a_narrow_screen(string name)
     {
-        (PageScene scene, string says) = PageScenes.All[name];
-        await using PageSite site = await PageSite.StartAsync(scene);
+        (PageData scene, string says) = PageSamples.All[name];
+        await using PageServer site = await PageServer.StartAsync(scene);
         foreach (bool isDark in new[] { false, true })
         {
             await using BrowserTab tab = await browser.OpenAsync(Width, Height, isDark);
@@ -88,10 +88,10 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
     }
 
     [Fact]
-    public async Task What_happens_is_shown_where_it_happens_and_nothing_else_is_touched()
+    public async Task A_live_update_changes_only_the_affected_part_of_the_page()
     {
-        PageScene before = new() { Clusters = [PageScenes.Healthy("demo"), PageScenes.Healthy("other")] };
-        await using PageSite site = await PageSite.StartAsync(before);
+        PageData before = new() { Clusters = [PageSamples.Healthy("demo"), PageSamples.Healthy("other")] };
+        await using PageServer site = await PageServer.StartAsync(before);
         await using BrowserTab tab = await browser.OpenAsync(Width, Height, isDark: false);
         await tab.GoAsync(site.Address);
         await tab.UntilAsync("document.getElementById('live').textContent === 'Live'");
@@ -104,7 +104,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
 
         site.Show(before with
         {
-            Clusters = [PageScenes.Degraded(PageScenes.Healthy("demo")), PageScenes.Healthy("other")],
+            Clusters = [PageSamples.Degraded(PageSamples.Healthy("demo")), PageSamples.Healthy("other")],
         });
         await tab.UntilAsync("document.querySelector('[data-part=\"data/demo\"] .badge')?.textContent === 'Degraded'");
 
@@ -124,7 +124,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
         Assert.Equal("c-data.demo-brief", (string?)seen["focused"]);
         Assert.Contains("data/demo: Degraded", (string)seen["news"]!, StringComparison.Ordinal);
 
-        site.Show(new PageScene());
+        site.Show(new PageData());
         await tab.UntilAsync("document.body.innerText.includes('There are no clusters yet')");
         Assert.Equal(1, (int?)await tab.EvaluateAsync("document.getElementById('parts').children.length"));
         Assert.Empty(tab.Complaints);
@@ -132,10 +132,10 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
 
     /// <summary>Clusters with problems are listed first, so a cluster may move while a user is reading it.</summary>
     [Fact]
-    public async Task Who_reads_a_cluster_that_changes_its_place_stays_where_they_are()
+    public async Task Reordering_clusters_keeps_the_position_of_the_reader()
     {
-        PageScene before = new() { Clusters = [PageScenes.Healthy("demo"), PageScenes.Healthy("other")] };
-        await using PageSite site = await PageSite.StartAsync(before);
+        PageData before = new() { Clusters = [PageSamples.Healthy("demo"), PageSamples.Healthy("other")] };
+        await using PageServer site = await PageServer.StartAsync(before);
         await using BrowserTab tab = await browser.OpenAsync(Tablet, Height, isDark: false);
         await tab.GoAsync(site.Address);
         await tab.UntilAsync("document.getElementById('live').textContent === 'Live'");
@@ -149,7 +149,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
 
         site.Show(before with
         {
-            Clusters = [PageScenes.Healthy("demo"), PageScenes.Degraded(PageScenes.Healthy("other"))],
+            Clusters = [PageSamples.Healthy("demo"), PageSamples.Degraded(PageSamples.Healthy("other"))],
         });
         await tab.UntilAsync("document.getElementById('parts').children[1].dataset.part === 'data/other'");
         string first = await SeenAsync();
@@ -168,7 +168,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
     [Fact]
     public async Task Without_scripts_all_is_there_and_the_page_reloads_itself()
     {
-        await using PageSite site = await PageSite.StartAsync(PageScenes.All["degraded"].Scene);
+        await using PageServer site = await PageServer.StartAsync(PageSamples.All["degraded"].Scene);
         await using BrowserTab tab = await browser.OpenAsync(Width, Height, isDark: false);
         await tab.ForbidScriptsAsync();
         await tab.GoAsync(site.Address);
@@ -189,9 +189,9 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
     }
 
     [Fact]
-    public async Task Whoever_goes_by_keyboard_sees_where_they_are()
+    public async Task Keyboard_focus_is_visible()
     {
-        await using PageSite site = await PageSite.StartAsync(PageScenes.All["snapshot"].Scene);
+        await using PageServer site = await PageServer.StartAsync(PageSamples.All["snapshot"].Scene);
         await using BrowserTab tab = await browser.OpenAsync(Width, Height, isDark: false);
         await tab.GoAsync(site.Address);
         var reached = new List<string>();

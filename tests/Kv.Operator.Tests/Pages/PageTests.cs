@@ -10,19 +10,19 @@ public sealed partial class PageTests
 {
     private static readonly string[] WithoutEnd = ["meta", "link", "br", "path", "circle"];
 
-    public static TheoryData<string> Scenes => [.. PageScenes.All.Keys];
+    public static TheoryData<string> Scenes => [.. PageSamples.All.Keys];
 
     /// <summary>The browser tests render and screenshot each sample, so this gives them every state.</summary>
     [Fact]
     public void A_busy_cluster_keeps_its_last_ten_events_and_displaces_no_others()
     {
         var events = new RecentEvents();
-        events.Add(PageScenes.Event("quiet", 0));
+        events.Add(PageSamples.Event("quiet", 0));
         for (int member = 0; member < 5000; member++)
-            events.Add(PageScenes.Event("busy", member));
+            events.Add(PageSamples.Event("busy", member));
 
         Assert.Equal(
-            Enumerable.Range(1, 10).Select(age => PageScenes.Event("busy", 5000 - age).Note),
+            Enumerable.Range(1, 10).Select(age => PageSamples.Event("busy", 5000 - age).Note),
             events.List().SkipLast(1).Select(each => each.Note));
         Assert.Equal("quiet", events.List()[^1].Regarding.Uid);
     }
@@ -30,7 +30,7 @@ public sealed partial class PageTests
     [Fact]
     public void Every_state_has_a_scene_of_its_own()
     {
-        IEnumerable<ClusterState> shown = PageScenes.All.Values.Select(each => each.Scene.Clusters)
+        IEnumerable<ClusterState> shown = PageSamples.All.Values.Select(each => each.Scene.Clusters)
             .Where(clusters => clusters.Count == 1).Select(clusters => ClusterStates.Of(clusters[0]));
 
         Assert.Equal(Enum.GetValues<ClusterState>(), shown.Distinct().Order());
@@ -38,9 +38,9 @@ public sealed partial class PageTests
 
     [Theory]
     [MemberData(nameof(Scenes))]
-    public void Each_scene_is_told_in_markup_that_is_closed_and_whose_ids_are_unique(string name)
+    public void Each_scene_renders_well_formed_HTML_with_unique_ids(string name)
     {
-        (PageScene scene, string says) = PageScenes.All[name];
+        (PageData scene, string says) = PageSamples.All[name];
         string html = Write(scene);
 
         Assert.Contains(says, WebUtility.HtmlDecode(html), StringComparison.Ordinal);
@@ -53,7 +53,7 @@ public sealed partial class PageTests
     [MemberData(nameof(Scenes))]
     public void Tables_have_a_caption_and_heads_for_columns_and_rows(string name)
     {
-        string html = Write(PageScenes.All[name].Scene);
+        string html = Write(PageSamples.All[name].Scene);
 
         int tables = Count(html, "<table>");
         Assert.Equal(tables, Count(html, "<caption>"));
@@ -66,7 +66,7 @@ public sealed partial class PageTests
     [Fact]
     public void Text_of_objects_never_becomes_markup()
     {
-        string html = Write(PageScenes.All["hostile"].Scene);
+        string html = Write(PageSamples.All["hostile"].Scene);
 
         Assert.DoesNotContain("<img", html, StringComparison.OrdinalIgnoreCase);
         Assert.Equal(1, Count(html, "<script"));
@@ -77,11 +77,11 @@ public sealed partial class PageTests
     }
 
     [Fact]
-    public void What_is_being_done_and_why_is_told()
+    public void The_current_action_and_its_reason_are_shown()
     {
-        string degraded = Write(PageScenes.All["degraded"].Scene);
-        string upgrade = Write(PageScenes.All["upgrade"].Scene);
-        string adoption = Write(PageScenes.All["adoption"].Scene);
+        string degraded = Write(PageSamples.All["degraded"].Scene);
+        string upgrade = Write(PageSamples.All["upgrade"].Scene);
+        string adoption = Write(PageSamples.All["adoption"].Scene);
 
         Assert.Contains("<strong>Repairing</strong>", degraded, StringComparison.Ordinal);
         Assert.Contains("Waiting for demo-2 to recover.", degraded, StringComparison.Ordinal);
@@ -95,8 +95,8 @@ public sealed partial class PageTests
     [Fact]
     public void A_snapshot_under_way_comes_first_and_others_of_the_namespace_are_not_shown()
     {
-        PageScene scene = PageScenes.All["snapshot"].Scene;
-        V1KvSnapshot foreign = PageScenes.Running("another");
+        PageData scene = PageSamples.All["snapshot"].Scene;
+        V1KvSnapshot foreign = PageSamples.Running("another");
         string html = Write(scene with { Snapshots = [foreign, .. scene.Snapshots] });
 
         string[] rows = [.. Rows().Matches(html).Select(match => match.Groups[1].Value)];
@@ -106,14 +106,14 @@ public sealed partial class PageTests
     }
 
     [Fact]
-    public void Who_is_in_trouble_comes_first_and_the_rest_is_counted()
+    public void Unhealthy_clusters_come_first_and_the_overflow_is_counted()
     {
         V1KvCluster[] clusters =
         [
-            .. Enumerable.Range(0, PageView.ClustersMax + 5).Select(number => PageScenes.Healthy($"a{number}")),
-            PageScenes.WithoutQuorum(PageScenes.Healthy("z")),
+            .. Enumerable.Range(0, PageView.ClustersMax + 5).Select(number => PageSamples.Healthy($"a{number}")),
+            PageSamples.WithoutQuorum(PageSamples.Healthy("z")),
         ];
-        var view = PageView.Of(new PageScene { Clusters = clusters });
+        var view = PageView.Of(new PageData { Clusters = clusters });
 
         Assert.Equal("data/z", view.Parts[1].Id);
         Assert.Equal(PageView.ClustersMax + 1, view.Parts.Count);
@@ -121,9 +121,9 @@ public sealed partial class PageTests
     }
 
     [Fact]
-    public void Before_the_caches_are_filled_nobody_is_told_that_there_is_nothing()
+    public void The_page_shows_loading_until_the_caches_are_synced()
     {
-        string html = Write(new PageScene { AreCachesFilled = false });
+        string html = Write(new PageData { AreCachesFilled = false });
 
         Assert.Contains("is still loading", html, StringComparison.Ordinal);
         Assert.DoesNotContain("There are no clusters yet", html, StringComparison.Ordinal);
@@ -135,31 +135,31 @@ public sealed partial class PageTests
     [InlineData("False", "True", "False", "Forming", ClusterState.Working)]
     [InlineData("True", "False", "True", "QuorumServes", ClusterState.Invalid)]
     [InlineData("True", "True", "True", "QuorumServes", ClusterState.Degraded)]
-    public void One_word_stands_for_the_conditions(
+    public void The_cluster_state_is_derived_from_the_conditions(
         string available, string valid, string degraded, string reason, ClusterState state)
     {
-        V1KvCluster cluster = PageScenes.Healthy("demo");
-        PageScenes.Set(cluster, "Available", available, reason);
-        PageScenes.Set(cluster, "SpecValid", valid, "R");
-        PageScenes.Set(cluster, "Degraded", degraded, "R");
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        PageSamples.Set(cluster, "Available", available, reason);
+        PageSamples.Set(cluster, "SpecValid", valid, "R");
+        PageSamples.Set(cluster, "Degraded", degraded, "R");
         if (state != ClusterState.Healthy)
-            PageScenes.Set(cluster, "Ready", "False", "R");
+            PageSamples.Set(cluster, "Ready", "False", "R");
 
         Assert.Equal(state, ClusterStates.Of(cluster));
     }
 
     [Fact]
-    public void A_part_has_another_mark_exactly_when_it_says_something_else()
+    public void The_hash_of_a_part_changes_only_with_its_content()
     {
-        var before = PageView.Of(PageScenes.Of(PageScenes.Healthy("demo")));
-        var same = PageView.Of(PageScenes.Of(PageScenes.Healthy("demo")));
-        var after = PageView.Of(PageScenes.Of(PageScenes.Degraded(PageScenes.Healthy("demo"))));
+        var before = PageView.Of(PageSamples.Of(PageSamples.Healthy("demo")));
+        var same = PageView.Of(PageSamples.Of(PageSamples.Healthy("demo")));
+        var after = PageView.Of(PageSamples.Of(PageSamples.Degraded(PageSamples.Healthy("demo"))));
 
         Assert.Equal(before.Parts.Select(part => part.Mark), same.Parts.Select(part => part.Mark));
         Assert.NotEqual(before.Parts[1].Mark, after.Parts[1].Mark);
     }
 
-    private static string Write(PageScene scene) => PageView.Of(scene).Write().ToString();
+    private static string Write(PageData scene) => PageView.Of(scene).Write().ToString();
 
     private static int Count(string html, string part) => html.Split(part).Length - 1;
 

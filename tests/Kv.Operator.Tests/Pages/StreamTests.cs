@@ -13,26 +13,26 @@ public sealed class StreamTests
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
 
-    private static readonly PageScene Two = new()
+    private static readonly PageData Two = new()
     {
-        Clusters = [PageScenes.Healthy("demo"), PageScenes.Healthy("other")],
+        Clusters = [PageSamples.Healthy("demo"), PageSamples.Healthy("other")],
     };
 
-    private static readonly PageScene OneWorse = new()
+    private static readonly PageData OneWorse = new()
     {
-        Clusters = [PageScenes.Degraded(PageScenes.Healthy("demo")), PageScenes.Healthy("other")],
+        Clusters = [PageSamples.Degraded(PageSamples.Healthy("demo")), PageSamples.Healthy("other")],
     };
 
     [Fact]
-    public async Task A_stream_begins_with_all_parts_and_then_tells_those_that_changed_and_the_order()
+    public async Task A_stream_sends_all_parts_and_then_only_changes_and_the_order()
     {
-        await using PageSite site = await PageSite.StartAsync(Two);
+        await using PageServer site = await PageServer.StartAsync(Two);
         using StreamReader stream = await OpenAsync(site);
 
         JsonNode first = await MessageAsync(stream);
         site.Show(OneWorse);
         JsonNode second = await MessageAsync(stream);
-        site.Show(new PageScene { Clusters = [PageScenes.Healthy("other")] });
+        site.Show(new PageData { Clusters = [PageSamples.Healthy("other")] });
         JsonNode third = await MessageAsync(stream);
 
         Assert.Equal(["summary", "data/demo", "data/other"], Texts(first["order"]));
@@ -44,10 +44,10 @@ public sealed class StreamTests
     }
 
     [Fact]
-    public async Task However_much_happens_it_is_told_at_most_once_a_second_and_the_caches_are_read_as_seldom()
+    public async Task Updates_and_cache_reads_happen_at_most_once_a_second()
     {
         var time = new ManualTime();
-        await using PageSite site = await PageSite.StartAsync(Two, time);
+        await using PageServer site = await PageServer.StartAsync(Two, time);
         using StreamReader stream = await OpenAsync(site);
         await MessageAsync(stream);
         await time.WaitForTimerAsync(TimeSpan.FromSeconds(0.9), TimeSpan.FromSeconds(1.1));
@@ -59,23 +59,23 @@ public sealed class StreamTests
         }
 
         Assert.Equal(1, site.Reads);
-        time.Advance(PageFeed.Pause);
+        time.Advance(PageCache.Pause);
         JsonNode told = await MessageAsync(stream);
         Assert.Contains("Degraded", Texts(told["changed"])[1], StringComparison.Ordinal);
         Assert.Equal(2, site.Reads);
 
         // Without further changes, the stream sends a keep-alive comment.
         await time.WaitForTimerAsync(TimeSpan.FromSeconds(0.9), TimeSpan.FromSeconds(1.1));
-        time.Advance(PageFeed.Pause);
+        time.Advance(PageCache.Pause);
         await time.WaitForTimerAsync(PageStreams.KeepAlive - TimeSpan.FromSeconds(1), PageStreams.KeepAlive * 2);
         time.Advance(PageStreams.KeepAlive);
         Assert.Equal(":", await LineAsync(stream));
     }
 
     [Fact]
-    public async Task One_stream_too_many_is_refused_and_taken_when_another_has_ended()
+    public async Task A_stream_over_the_limit_is_rejected_until_another_ends()
     {
-        await using PageSite site = await PageSite.StartAsync(Two);
+        await using PageServer site = await PageServer.StartAsync(Two);
         var streams = new List<StreamReader>();
         for (int number = 0; number < PageStreams.StreamsMax; number++)
         {
@@ -100,7 +100,7 @@ public sealed class StreamTests
     [Fact]
     public async Task All_streams_end_when_the_operator_does()
     {
-        await using PageSite site = await PageSite.StartAsync(Two);
+        await using PageServer site = await PageServer.StartAsync(Two);
         using StreamReader stream = await OpenAsync(site);
         await MessageAsync(stream);
 
@@ -116,11 +116,11 @@ public sealed class StreamTests
     [Fact]
     public async Task A_client_that_does_not_read_is_dropped()
     {
-        PageScene Large(string name) => new()
+        PageData Large(string name) => new()
         {
-            Clusters = [.. Enumerable.Range(0, 150).Select(number => PageScenes.Healthy($"{name}-{number}"))],
+            Clusters = [.. Enumerable.Range(0, 150).Select(number => PageSamples.Healthy($"{name}-{number}"))],
         };
-        await using PageSite site = await PageSite.StartAsync(
+        await using PageServer site = await PageServer.StartAsync(
             Large("first"), writeMax: TimeSpan.FromSeconds(1));
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 };
         await socket.ConnectAsync(site.Address.Host, site.Address.Port);
@@ -138,9 +138,9 @@ public sealed class StreamTests
     }
 
     [Fact]
-    public async Task The_page_is_kept_by_nobody_runs_nothing_of_others_and_can_only_be_read()
+    public async Task The_page_is_uncached_read_only_and_forbids_foreign_scripts()
     {
-        await using PageSite site = await PageSite.StartAsync(Two);
+        await using PageServer site = await PageServer.StartAsync(Two);
 
         using HttpResponseMessage page = await site.Http.GetAsync("/");
         Assert.Equal("text/html; charset=utf-8", page.Content.Headers.ContentType?.ToString());
@@ -160,7 +160,7 @@ public sealed class StreamTests
         Assert.Equal(HttpStatusCode.NotFound, other.StatusCode);
     }
 
-    private static async Task<StreamReader> OpenAsync(PageSite site) =>
+    private static async Task<StreamReader> OpenAsync(PageServer site) =>
         new(await site.Http.GetStreamAsync("/events").WaitAsync(Deadline), Encoding.UTF8);
 
     /// <summary>Reads the next event, skipping keep-alive comments.</summary>

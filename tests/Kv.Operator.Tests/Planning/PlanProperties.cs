@@ -12,7 +12,7 @@ public sealed class PlanProperties
 
     [Theory]
     [Seeds(600)]
-    public void After_any_storm_the_cluster_becomes_what_is_wanted(int seed)
+    public void The_cluster_converges_after_random_faults(int seed)
     {
         var random = new Random(seed);
         SimulatedCluster world = NewWorld(random);
@@ -44,11 +44,11 @@ public sealed class PlanProperties
 
     [Theory]
     [Seeds(150)]
-    public void A_deleted_cluster_goes_whatever_state_it_is_in(int seed)
+    public void Deletion_completes_from_any_cluster_state(int seed)
     {
         var random = new Random(seed);
         SimulatedCluster world = NewWorld(random);
-        world.Wanted = world.Wanted with { WhenDeleted = (VolumeFate)random.Next(2) };
+        world.Desired = world.Desired with { WhenDeleted = (VolumeRetentionPolicy)random.Next(2) };
         var storm = new Storm(world, random);
         var operation = new SimulatedOperator(world, random);
         int steps = random.Next(60);
@@ -60,7 +60,7 @@ public sealed class PlanProperties
             world.Tick();
         }
 
-        world.Wanted = world.Wanted with { IsDeleting = true };
+        world.Desired = world.Desired with { IsDeleting = true };
         operation.FailsNoMore();
         bool hadFinalizer = world.HasFinalizer;
         for (int step = 0; step < 300 && world.HasFinalizer; step++)
@@ -79,7 +79,7 @@ public sealed class PlanProperties
 
     [Theory]
     [Seeds(150)]
-    public void A_status_that_is_lost_is_found_again_from_the_volumes(int seed)
+    public void A_lost_status_is_rebuilt_from_the_volumes(int seed)
     {
         var random = new Random(seed);
         SimulatedCluster world = NewWorld(random);
@@ -106,28 +106,28 @@ public sealed class PlanProperties
 
     internal static SimulatedCluster NewWorld(Random random) => new(random)
     {
-        Wanted = new WantedCluster
+        Desired = new DesiredCluster
         {
             Name = "demo",
             Template = "t0",
             Replicas = random.Next(1, 6),
             VolumeBytes = 1,
             QuotaBytes = 10_000,
-            WhenScaled = (VolumeFate)random.Next(2),
+            WhenScaled = (VolumeRetentionPolicy)random.Next(2),
         },
     };
 
     internal static void AssertIsAsWanted(SimulatedCluster world)
     {
-        Assert.Equal(world.Wanted.Replicas, world.Config.Count);
+        Assert.Equal(world.Desired.Replicas, world.Config.Count);
         Assert.All(world.Config, entry => Assert.False(entry.IsLearner));
         Assert.All(world.Config, entry => Assert.True(world.IsUp(entry.Member)));
         Assert.Equal(world.Config.Count, world.Pods.Count);
-        Assert.All(world.Pods.Values, pod => Assert.Equal(world.Wanted.Template, pod.Template));
+        Assert.All(world.Pods.Values, pod => Assert.Equal(world.Desired.Template, pod.Template));
         Assert.All(world.Pods.Values, pod => Assert.True(pod.IsOpen));
         SimulatedVolume[] volumes = [.. world.Volumes.Values.Where(volume => !volume.IsRetained)];
         Assert.Equal(world.Config.Count, volumes.Length);
-        Assert.All(volumes, volume => Assert.True(volume.Capacity >= world.Wanted.VolumeBytes));
+        Assert.All(volumes, volume => Assert.True(volume.Capacity >= world.Desired.VolumeBytes));
         Assert.Empty(world.Alarms);
         Assert.All(world.Record.Members, member => Assert.Equal(MemberPhase.Ready, member.Phase));
     }

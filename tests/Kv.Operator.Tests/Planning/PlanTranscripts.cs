@@ -13,12 +13,12 @@ public sealed class PlanTranscripts
     private static readonly string[] Hidden =
         ["Why", "IsPassive", "Uid", "Version", "Recheck", "IsSeed", "MembersNow", "At"];
 
-    private readonly List<PodFound> _pods = [];
-    private readonly List<VolumeFound> _volumes = [];
+    private readonly List<ObservedPod> _pods = [];
+    private readonly List<ObservedVolume> _volumes = [];
     private readonly List<MemberEntry> _entries = [];
-    private readonly List<MemberAnswer> _answers = [];
-    private WantedCluster _wanted = new() { Name = "demo", Template = "new" };
-    private FoundCluster _found = new() { Now = Now, Record = new ClusterRecord() };
+    private readonly List<ObservedMemberStatus> _answers = [];
+    private DesiredCluster _wanted = new() { Name = "demo", Template = "new" };
+    private ObservedCluster _found = new() { Now = Now, Record = new ClusterRecord() };
     private bool _isListKnown = true;
     private ulong _leader;
 
@@ -26,7 +26,7 @@ public sealed class PlanTranscripts
 
     [Theory]
     [MemberData(nameof(Files))]
-    public void Plans_as_written(string path) => Transcript.Check(path, Answer);
+    public void Plans_match_the_transcript(string path) => Transcript.Check(path, Answer);
 
     private string Answer(Command command)
     {
@@ -40,7 +40,7 @@ public sealed class PlanTranscripts
                 return "";
             case "alarm":
                 ulong id = command.Has("id") ? command.Number("id") : IdOf(command.Words[1]);
-                _found = _found with { Alarms = [.. _found.Alarms, new AlarmFound(id, KindOf(command.Words[0]))] };
+                _found = _found with { Alarms = [.. _found.Alarms, new ObservedAlarm(id, KindOf(command.Words[0]))] };
                 return "";
             case "plan":
                 return Plan();
@@ -53,7 +53,7 @@ public sealed class PlanTranscripts
     {
         Clear();
         _isListKnown = !command.Has("unlisted");
-        _wanted = new WantedCluster
+        _wanted = new DesiredCluster
         {
             Name = "demo",
             Template = "new",
@@ -62,14 +62,14 @@ public sealed class PlanTranscripts
             IsDeleting = command.Has("deleting"),
             VolumeBytes = (long)command.Number("volume", 10),
             QuotaBytes = 1000,
-            WhenScaled = command.Has("keep-scaled") ? VolumeFate.Retain : VolumeFate.Delete,
-            WhenDeleted = command.Has("drop-deleted") ? VolumeFate.Delete : VolumeFate.Retain,
+            WhenScaled = command.Has("keep-scaled") ? VolumeRetentionPolicy.Retain : VolumeRetentionPolicy.Delete,
+            WhenDeleted = command.Has("drop-deleted") ? VolumeRetentionPolicy.Delete : VolumeRetentionPolicy.Retain,
             DefragmentFromBytes = (long)command.Number("defragment", 0),
             Recovery = RecoveryRequest.Read(command.Text("recover", ""), "uid"),
             Version = VersionSteps.Parse(command.Text("version", "")),
             VersionRefusal = command.Has("refused") ? command.Text("refused") : null,
             Upgrade = command.Has("upgrade")
-                ? new UpgradeWanted("node:1", command.Text("upgrade"))
+                ? new DesiredUpgrade("node:1", command.Text("upgrade"))
                 {
                     TakesSnapshot = !command.Has("bare"),
                     HasDestination = !command.Has("placeless"),
@@ -79,7 +79,7 @@ public sealed class PlanTranscripts
             IsAdoptionFinal = command.Has("final"),
             Problem = command.Has("problem") ? command.Text("problem") : null,
         };
-        _found = new FoundCluster
+        _found = new ObservedCluster
         {
             Now = Now,
             HasFinalizer = !command.Has("new"),
@@ -88,7 +88,7 @@ public sealed class PlanTranscripts
             Source = command.Has("source") ? SourceOf(command.Text("source")) : null,
             LeaderMoveFailures = (int)command.Number("failed-moves", 0),
             UpgradeSnapshot = command.Has("snapshot") ? SnapshotFoundAs(command.Text("snapshot"), command) : null,
-            IsSnapshotTaken = command.Has("snapshot-taken"),
+            IsSnapshotRunning = command.Has("snapshot-taken"),
             SnapshotProblem = command.Has("snapshot-problem") ? command.Text("snapshot-problem") : null,
             Record = new ClusterRecord
             {
@@ -146,7 +146,7 @@ public sealed class PlanTranscripts
             {
                 IsLearner = command.Has("learner"),
                 HasStarted = !command.Has("never-started"),
-                TheirName = name,
+                PublishedName = name,
             });
         }
 
@@ -180,7 +180,7 @@ public sealed class PlanTranscripts
         string volume = command.Text("volume", "ok");
         if (volume == "none" || name.StartsWith('~'))
             return;
-        _volumes.Add(new VolumeFound(name, "v", "1")
+        _volumes.Add(new ObservedVolume(name, "v", "1")
         {
             IsOurs = volume != "foreign",
             IsTerminating = volume == "deleted",
@@ -198,7 +198,7 @@ public sealed class PlanTranscripts
         string pod = command.Text("pod", "up");
         if (pod == "none" || name.StartsWith('~'))
             return;
-        _pods.Add(new PodFound(name, "p", "1")
+        _pods.Add(new ObservedPod(name, "p", "1")
         {
             IsOurs = pod != "foreign",
             Template = command.Text("template", "new"),
@@ -213,17 +213,17 @@ public sealed class PlanTranscripts
             Crashes = (int)command.Number("crashes", 0),
             Trouble = pod switch
             {
-                "crashing" => PodTrouble.Crashing,
-                "init-failing" => PodTrouble.InitFailing,
-                "pending" => PodTrouble.Unschedulable,
-                "imageless" => PodTrouble.ImageMissing,
-                _ => PodTrouble.None,
+                "crashing" => PodProblem.Crashing,
+                "init-failing" => PodProblem.InitFailing,
+                "pending" => PodProblem.Unschedulable,
+                "imageless" => PodProblem.ImageMissing,
+                _ => PodProblem.None,
             },
-            TroubleText = pod is "up" or "ending" or "starting" or "finished" ? "" : pod,
+            ProblemText = pod is "up" or "ending" or "starting" or "finished" ? "" : pod,
         });
     }
 
-    private void AddAnswer(Command command, string name) => _answers.Add(new MemberAnswer(name, IdOf(name), 7)
+    private void AddAnswer(Command command, string name) => _answers.Add(new ObservedMemberStatus(name, IdOf(name), 7)
     {
         IsLearner = command.Has("learner"),
         LeaderId = command.Has("leaderless") ? 0UL : 1UL,
@@ -231,7 +231,7 @@ public sealed class PlanTranscripts
         AppliedIndex = 10_000 - command.Number("lag", 0),
         Term = 3,
         ServesReads = !command.Has("leaderless"),
-        CaughtUpLooks = (int)command.Number("caught-up", 0),
+        CaughtUpObservations = (int)command.Number("caught-up", 0),
         MembersSeen = command.Text("sees", "all"),
         Version = command.Text("runs", ""),
         ClusterVersion = command.Text("cluster-says", ""),
@@ -242,7 +242,7 @@ public sealed class PlanTranscripts
 
     private string Plan()
     {
-        FoundCluster found = _found with
+        ObservedCluster found = _found with
         {
             Pods = [.. _pods],
             Volumes = [.. _volumes],
@@ -265,11 +265,12 @@ public sealed class PlanTranscripts
         command.Has(name) ? Now - TimeSpan.FromSeconds(command.Number(name)) : null;
 
     /// <summary>A reachable source cluster with ID 7, or the named obstacle.</summary>
-    private static SourceFound SourceOf(string word) => word == "serves"
-        ? new SourceFound(7)
-        : new SourceFound(0) { Obstacle = Enum.Parse<Obstacle>(word, ignoreCase: true), Trouble = "(what is wrong)" };
+    private static ObservedSource SourceOf(string word) => word == "serves"
+        ? new ObservedSource(7)
+        : new ObservedSource(
+            0) { Obstacle = Enum.Parse<Obstacle>(word, ignoreCase: true), Trouble = "(what is wrong)" };
 
-    private static UpgradeSnapshotFound SnapshotFoundAs(string how, Command command) => new(how != "foreign")
+    private static ObservedUpgradeSnapshot SnapshotFoundAs(string how, Command command) => new(how != "foreign")
     {
         IsGood = how == "good",
         EndedAt = how is "good" or "failed" ? Ago(command, "over") ?? Now : null,

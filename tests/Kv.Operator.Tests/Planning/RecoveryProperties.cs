@@ -12,7 +12,7 @@ public sealed class RecoveryProperties
 
     [Theory]
     [Seeds(400)]
-    public void A_lost_quorum_stays_lost_until_somebody_asks_and_then_the_cluster_comes_back(int seed)
+    public void A_lost_quorum_is_recovered_only_on_request(int seed)
     {
         var random = new Random(seed);
         SimulatedCluster world = PlanProperties.NewWorld(random);
@@ -34,7 +34,7 @@ public sealed class RecoveryProperties
         bool fromSurvivor = left.Length > 0 && random.Next(3) != 0;
         string survivor = fromSurvivor ? left[random.Next(left.Length)].Member : "";
         string text = fromSurvivor ? $"survivor={survivor},confirm=u" : "snapshot=daily,confirm=u";
-        world.Wanted = world.Wanted with { Recovery = RecoveryRequest.Read(text, "u") };
+        world.Desired = world.Desired with { Recovery = RecoveryRequest.Read(text, "u") };
         Disturb(world, operation, random);
         Settle(world, operation);
 
@@ -59,13 +59,13 @@ public sealed class RecoveryProperties
             world.Silence(entry.Member, TimeSpan.FromSeconds(random.Next(20, 200)));
 
         // Pods that run but are unreachable for the operator may still form a quorum.
-        world.Wanted = world.Wanted with
+        world.Desired = world.Desired with
         {
             Recovery = RecoveryRequest.Read($"survivor={world.Config[0].Member},confirm=u", "u"),
         };
         Disturb(world, operation, random);
         world.EndSilence();
-        world.Wanted = world.Wanted with { Recovery = null };
+        world.Desired = world.Desired with { Recovery = null };
         Settle(world, operation);
 
         PlanProperties.AssertIsAsWanted(world);
@@ -78,7 +78,7 @@ public sealed class RecoveryProperties
         for (int step = 0; step < 60; step++)
         {
             SimulatedPod[] pods = [.. world.Pods.Values.Where(pod => pod.UpSince is not null)];
-            if (pods.Length > 0 && world.Wanted.Recovery is { Survivor: "" } && random.Next(20) == 0)
+            if (pods.Length > 0 && world.Desired.Recovery is { Survivor: "" } && random.Next(20) == 0)
                 world.Crash(pods[random.Next(pods.Length)], "killed");
             operation.Step();
             world.Tick();

@@ -8,7 +8,7 @@ public sealed class RecoveryRequestTests
     [InlineData("survivor=demo-2,confirm=u-1", "demo-2", "")]
     [InlineData(" confirm=u-1 , survivor = demo-2 ", "demo-2", "")]
     [InlineData("snapshot=daily-7,confirm=u-1", "", "daily-7")]
-    public void Names_who_or_what_goes_on(string text, string survivor, string snapshot)
+    public void A_request_names_a_survivor_or_a_snapshot(string text, string survivor, string snapshot)
     {
         RecoveryRequest request = RecoveryRequest.Read(text, "u-1")!;
 
@@ -25,11 +25,11 @@ public sealed class RecoveryRequestTests
     [InlineData("survivor=,confirm=u-1", "The recover annotation has an invalid part, 'survivor='. ")]
     [InlineData("yes", "The recover annotation has an invalid part, 'yes'. ")]
     [InlineData("=,=", "The recover annotation has an invalid part, '='. ")]
-    public void Says_what_is_wrong_with_it(string text, string problem) =>
+    public void An_invalid_request_reports_its_problem(string text, string problem) =>
         Assert.StartsWith(problem, RecoveryRequest.Read(text, "u-1")!.Problem, StringComparison.Ordinal);
 
     [Theory]
     [InlineData(null)]
     [InlineData("  ")]
-    public void Nothing_asks_for_nothing(string? text) => Assert.Null(RecoveryRequest.Read(text, "u-1"));
+    public void An_empty_value_is_not_a_request(string? text) => Assert.Null(RecoveryRequest.Read(text, "u-1"));
 }

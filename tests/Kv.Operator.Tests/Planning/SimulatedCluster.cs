@@ -4,7 +4,7 @@ namespace Kv.Operator.Tests.Planning;
 
 /// <summary>A single-threaded model of a cluster, its kubelets and the API server. Processes start late, volumes
 /// disappear only when unmounted, membership changes reach voters one by one, and lost data stays lost. An unsafe
-/// action throws <see cref="PlanBrokenException"/>.</summary>
+/// action throws <see cref="UnsafeActionException"/>.</summary>
 public sealed class SimulatedCluster(Random random)
 {
     private readonly List<MemberEntry> _config = [];
@@ -19,7 +19,7 @@ public sealed class SimulatedCluster(Random random)
 
     public DateTimeOffset Now { get; private set; } = DateTimeOffset.UnixEpoch;
 
-    public required WantedCluster Wanted { get; set; }
+    public required DesiredCluster Desired { get; set; }
 
     public ClusterRecord Record { get; set; } = new();
 
@@ -31,7 +31,7 @@ public sealed class SimulatedCluster(Random random)
 
     public Dictionary<string, SimulatedVolume> Volumes { get; } = [];
 
-    public List<AlarmFound> Alarms { get; } = [];
+    public List<ObservedAlarm> Alarms { get; } = [];
 
     public IReadOnlyList<MemberEntry> Config => _config;
 
@@ -67,12 +67,12 @@ public sealed class SimulatedCluster(Random random)
             _configVersion++;
     }
 
-    public FoundCluster Look(bool isStale, FoundCluster? earlier)
+    public ObservedCluster Look(bool isStale, ObservedCluster? earlier)
     {
         bool useEarlier = isStale && earlier is not null;
-        MemberAnswer[] answers = [.. Volumes.Values.Where(volume => Answers(volume.Member)).Select(Answer)];
+        ObservedMemberStatus[] answers = [.. Volumes.Values.Where(volume => Answers(volume.Member)).Select(Answer)];
         bool isListed = HasQuorum && answers.Length > 0 && random.Next(50) != 0;
-        return new FoundCluster
+        return new ObservedCluster
         {
             Now = Now,
             Record = Record,
@@ -129,8 +129,8 @@ public sealed class SimulatedCluster(Random random)
             case ClusterAction.CreateVolume create:
                 Volumes.TryAdd(create.Member, new SimulatedVolume(create.Member, $"v{_nextUid++}")
                 {
-                    Requested = Wanted.VolumeBytes,
-                    Capacity = Wanted.VolumeBytes,
+                    Requested = Desired.VolumeBytes,
+                    Capacity = Desired.VolumeBytes,
                 });
                 break;
             case ClusterAction.MarkVolume mark:
@@ -147,7 +147,7 @@ public sealed class SimulatedCluster(Random random)
                 Volume(fence.Member, fence.Uid).IsRetained = true;
                 break;
             case ClusterAction.DropRequest:
-                Wanted = Wanted with { Recovery = null };
+                Desired = Desired with { Recovery = null };
                 break;
             case ClusterAction.DeleteVolume delete:
                 DeleteVolume(delete);
@@ -241,7 +241,7 @@ public sealed class SimulatedCluster(Random random)
 
     private void DeleteVolume(ClusterAction.DeleteVolume delete)
     {
-        bool isMember = !Wanted.IsDeleting && _config.Any(entry => entry.Member == delete.Member);
+        bool isMember = !Desired.IsDeleting && _config.Any(entry => entry.Member == delete.Member);
         Demand(!isMember, $"deletion of the volume of the member {delete.Member}");
         Demand(!Pods.ContainsKey(delete.Member), "deletion of a mounted volume");
         Volume(delete.Member, delete.Uid).IsTerminating = true;
@@ -256,8 +256,8 @@ public sealed class SimulatedCluster(Random random)
         Demand(
             !isForced || Record.Recovery is { Step: RecoveryStep.Forcing } forcing && forcing.Survivor == create.Member,
             "a cluster made of one that nobody asked for");
-        Demand(!(isForced || (isNew && isAgain)) || AreOthersPutAside(create.Member), "a second majority");
-        Pods.TryAdd(create.Member, new SimulatedPod(create.Member, $"p{_nextUid++}", Wanted.Template, Now)
+        Demand(!(isForced || (isNew && isAgain)) || AreOthersFenced(create.Member), "a second majority");
+        Pods.TryAdd(create.Member, new SimulatedPod(create.Member, $"p{_nextUid++}", Desired.Template, Now)
         {
             Start = create.Start,
             Recovery = isForced ? Record.Recovery!.Number : 0,
@@ -268,7 +268,7 @@ public sealed class SimulatedCluster(Random random)
     }
 
     /// <summary>Whether all other members are stopped and their volumes fenced.</summary>
-    private bool AreOthersPutAside(string member) =>
+    private bool AreOthersFenced(string member) =>
         Pods.Keys.All(other => other == member) && Volumes.Values.All(volume =>
             volume.Member == member || volume.IsRetained || volume.IsTerminating);
 
@@ -278,7 +278,7 @@ public sealed class SimulatedCluster(Random random)
             return;
 
         MemberEntry? entry = _config.FirstOrDefault(entry => entry.Member == member);
-        bool isServing = entry is not null && IsHealthy(entry.Id) && !Wanted.IsDeleting;
+        bool isServing = entry is not null && IsHealthy(entry.Id) && !Desired.IsDeleting;
         var quorum = new Quorum(VoterCount, HealthyVoters());
         Demand(!isServing || !quorum.Holds || quorum.AllowsStopOf(true), "a stop that costs the quorum");
         Stop(pod);
@@ -353,12 +353,12 @@ public sealed class SimulatedCluster(Random random)
     private bool Answers(string member) =>
         IsUp(member) && !(_silentUntil.TryGetValue(member, out DateTimeOffset until) && until > Now);
 
-    private MemberAnswer Answer(SimulatedVolume volume)
+    private ObservedMemberStatus Answer(SimulatedVolume volume)
     {
         SimulatedStore store = volume.Store!;
         bool isCaughtUp = store.Lag == 0 && _leader != 0;
         _looksCaughtUp[store.MemberId] = isCaughtUp ? _looksCaughtUp.GetValueOrDefault(store.MemberId) + 1 : 0;
-        return new MemberAnswer(volume.Member, store.MemberId, store.ClusterId)
+        return new ObservedMemberStatus(volume.Member, store.MemberId, store.ClusterId)
         {
             LeaderId = _leader,
             IsLearner = _config.First(entry => entry.Id == store.MemberId).IsLearner,
@@ -366,7 +366,7 @@ public sealed class SimulatedCluster(Random random)
             AppliedIndex = 10_000 - store.Lag,
             Term = 1,
             ServesReads = _leader != 0,
-            CaughtUpLooks = _looksCaughtUp[store.MemberId],
+            CaughtUpObservations = _looksCaughtUp[store.MemberId],
             MembersSeen = $"{store.ConfigVersion}",
             StoreBytes = store.Bytes,
             StoreInUseBytes = Math.Min(store.Bytes, 100),
@@ -398,6 +398,6 @@ public sealed class SimulatedCluster(Random random)
     private static void Demand(bool condition, string broken)
     {
         if (!condition)
-            throw new PlanBrokenException(broken);
+            throw new UnsafeActionException(broken);
     }
 }

@@ -39,7 +39,7 @@ public sealed class SimulatedVolume(string member, string uid)
 
     public long Capacity { get; set; }
 
-    public VolumeFound Look() => new(member, uid, "1")
+    public ObservedVolume Look() => new(member, uid, "1")
     {
         IsTerminating = IsTerminating,
         IsRetained = IsRetained,
@@ -79,7 +79,7 @@ public sealed class SimulatedPod(string member, string uid, string template, Dat
 
     public string Trouble { get; set; } = "";
 
-    public PodFound Look() => new(member, uid, "1")
+    public ObservedPod Look() => new(member, uid, "1")
     {
         Template = template,
         CreatedAt = createdAt,
@@ -89,7 +89,7 @@ public sealed class SimulatedPod(string member, string uid, string template, Dat
         IsOpenToClients = IsOpen,
         Recovery = Recovery,
         Crashes = Crashes,
-        Trouble = Crashes > 0 && UpSince is null ? PodTrouble.Crashing : PodTrouble.None,
-        TroubleText = Trouble,
+        Trouble = Crashes > 0 && UpSince is null ? PodProblem.Crashing : PodProblem.None,
+        ProblemText = Trouble,
     };
 }

@@ -9,7 +9,7 @@ public sealed class SimulatedOperator(SimulatedCluster world, Random random)
     private const int HistoryMax = 60;
 
     private readonly Queue<string> _history = new();
-    private FoundCluster? _earlier;
+    private ObservedCluster? _earlier;
     private ClusterAction? _last;
     private bool _isReliable;
 
@@ -20,32 +20,32 @@ public sealed class SimulatedOperator(SimulatedCluster world, Random random)
     public ClusterAction Step()
     {
         bool isStale = !_isReliable && random.Next(4) == 0;
-        FoundCluster found = Look(isStale);
-        ClusterAction action = ClusterPlan.Next(world.Wanted, found);
+        ObservedCluster found = Look(isStale);
+        ClusterAction action = ClusterPlan.Next(world.Desired, found);
         if (!action.IsPassive && isStale)
         {
             // Act only on fresh state.
             found = Look(isStale: false);
-            action = ClusterPlan.Next(world.Wanted, found);
+            action = ClusterPlan.Next(world.Desired, found);
         }
 
         Remember(action);
         if (action.IsPassive || Dies())
             return action;
-        world.Record = action.Intend(world.Record, world.Now);
+        world.Record = action.RecordIntent(world.Record, world.Now);
         if (Dies())
             return action;
         world.Execute(action);
         if (!Dies())
-            world.Record = action.Conclude(world.Record, world.Now);
+            world.Record = action.RecordResult(world.Record, world.Now);
         return action;
     }
 
-    private FoundCluster Look(bool isStale)
+    private ObservedCluster Look(bool isStale)
     {
-        FoundCluster found = world.Look(isStale, _earlier);
+        ObservedCluster found = world.Look(isStale, _earlier);
         _earlier = found;
-        world.Record = RecordTimers.Refresh(world.Wanted, found);
+        world.Record = RecordTimers.Refresh(world.Desired, found);
         return found with { Record = world.Record };
     }
 

@@ -13,20 +13,20 @@ public sealed class Storm(SimulatedCluster world, Random random)
         switch (random.Next(13))
         {
             case 0:
-                world.Wanted = world.Wanted with { Replicas = random.Next(1, 6) };
+                world.Desired = world.Desired with { Replicas = random.Next(1, 6) };
                 break;
             case 1:
-                world.Wanted = world.Wanted with { Template = $"t{++_templates}" };
+                world.Desired = world.Desired with { Template = $"t{++_templates}" };
                 break;
             case 2:
-                world.Wanted = world.Wanted with { Template = $"t{++_templates}" };
-                world.BadTemplates.Add(world.Wanted.Template);
+                world.Desired = world.Desired with { Template = $"t{++_templates}" };
+                world.BadTemplates.Add(world.Desired.Template);
                 break;
             case 3:
-                world.Wanted = world.Wanted with { VolumeBytes = world.Wanted.VolumeBytes + 1 };
+                world.Desired = world.Desired with { VolumeBytes = world.Desired.VolumeBytes + 1 };
                 break;
             case 4:
-                world.Wanted = world.Wanted with { IsPaused = random.Next(2) == 0 };
+                world.Desired = world.Desired with { IsPaused = random.Next(2) == 0 };
                 break;
             case 5:
                 OnPod(pod => world.Crash(pod, "killed"));
@@ -47,7 +47,7 @@ public sealed class Storm(SimulatedCluster world, Random random)
     public void End()
     {
         world.EndSilence();
-        world.Wanted = world.Wanted with { IsPaused = false, Template = $"t{++_templates}" };
+        world.Desired = world.Desired with { IsPaused = false, Template = $"t{++_templates}" };
     }
 
     private void OnPod(Action<SimulatedPod> strike)
@@ -82,11 +82,11 @@ public sealed class Storm(SimulatedCluster world, Random random)
             case 3 when volume?.Store is not null && world.IsUp(victim.Member):
                 // The data counts as lost from now on, although the member still runs.
                 volume.Store.IsBroken = true;
-                world.Alarms.Add(new AlarmFound(victim.Id, AlarmKind.Corrupt));
+                world.Alarms.Add(new ObservedAlarm(victim.Id, AlarmKind.Corrupt));
                 break;
             case 4 when volume?.Store is not null:
                 volume.Store.Bytes = 10_000;
-                world.Alarms.Add(new AlarmFound(victim.Id, AlarmKind.NoSpace));
+                world.Alarms.Add(new ObservedAlarm(victim.Id, AlarmKind.NoSpace));
                 break;
         }
     }

@@ -11,7 +11,7 @@ public sealed class VersionStepsTests
     [InlineData("3.7.1", "3.6.4")]
     [InlineData("3.7.1", "v3.7.2-rc.1")]
     [InlineData("3.7.1", "3.7.2@sha256:0011")]
-    public void Members_go_within_a_minor_version_and_to_the_next(string from, string to) =>
+    public void Patch_changes_and_the_next_minor_version_are_allowed(string from, string to) =>
         Assert.Null(VersionSteps.Refusal(Version.Parse(from), $"registry:5000/kv-node:{to}", data: null));
 
     [Theory]
@@ -21,7 +21,7 @@ public sealed class VersionStepsTests
     [InlineData("3.7.1", "latest", "is not a version")]
     [InlineData("3.7.1", "3.7", "is not a version")]
     [InlineData("3.7.1", "3.7.1x", "is not a version")]
-    public void Other_steps_are_refused(string from, string to, string why) => Assert.Contains(
+    public void Unsupported_version_changes_are_rejected(string from, string to, string why) => Assert.Contains(
         why, VersionSteps.Refusal(Version.Parse(from), $"kv-node:{to}", data: null), StringComparison.Ordinal);
 
     [Theory]
@@ -29,7 +29,7 @@ public sealed class VersionStepsTests
     [InlineData("3.5.0", true)]
     [InlineData("3.7.0", false)]
     [InlineData(null, true)]
-    public void They_go_back_only_while_the_data_is_of_no_later_version(string? data, bool isAllowed)
+    public void A_downgrade_is_allowed_only_if_the_data_version_is_not_newer(string? data, bool isAllowed)
     {
         string? refusal = VersionSteps.Refusal(
             Version.Parse("3.7.1"), "kv-node:3.6.4", data is null ? null : Version.Parse(data));

@@ -14,7 +14,7 @@ public sealed class ContainerTests : RealNodeTest
     // The kernel kills the largest process of a container. Each of these is smaller than the member.
     private const string ExhaustMemory = "for i in $(seq 100); do dd if=/dev/zero bs=2M | sleep 50 & done; wait";
 
-    private static readonly int CrashesMax = new PlanTimes().CrashesMax;
+    private static readonly int CrashesMax = new PlanTimeouts().CrashesMax;
 
     // Long enough for the operator to react, and shorter than the 30 s after which the liveness probe fails.
     private static readonly TimeSpan Reaction = TimeSpan.FromSeconds(20);

@@ -104,7 +104,8 @@ public sealed class ReadmeTests : IAsyncLifetime
         Assert.Contains("cannot create resource \"pods\"", output, Ordinal);
     }
 
-    /// <summary>Also removes what <see cref="Scenarios.ScenarioSite"/> applies: Helm refuses to take it over.</summary>
+    /// <summary>Also removes what <see cref="Scenarios.ScenarioFixture"/> applies: Helm refuses to take it
+    /// over.</summary>
     private async Task RemoveInstallationAsync()
     {
         await RunAsync(

@@ -12,7 +12,7 @@ namespace Kv.Operator.Tests.RealNodes;
 [Kubernetes(KubernetesAttribute.Real)]
 public abstract class RealNodeTest : IAsyncLifetime
 {
-    private protected ScenarioSite Site { get; } = new();
+    private protected ScenarioFixture Site { get; } = new();
 
     public ValueTask InitializeAsync() => Site.InitializeAsync();
 

@@ -20,7 +20,7 @@ public sealed class AdoptionTests
     };
 
     [Fact]
-    public async Task A_Secret_that_is_missing_is_told_and_waited_for()
+    public async Task A_missing_Secret_is_reported_and_awaited()
     {
         using Harness harness = Adopting("https", Secured, SecretName);
         await MustBlockAsync(harness, $"The Secret {SecretName} does not exist.");
@@ -31,7 +31,7 @@ public sealed class AdoptionTests
 
     [Theory]
     [MemberData(nameof(BadSecrets))]
-    public async Task A_Secret_that_is_of_no_use_is_told(string[] keys, string told)
+    public async Task An_unusable_Secret_is_reported(string[] keys, string told)
     {
         using Harness harness = Adopting("https", Secured, SecretName);
         harness.Api.Add(Secret(keys));
@@ -40,7 +40,7 @@ public sealed class AdoptionTests
     }
 
     [Fact]
-    public async Task Certificates_that_the_other_side_does_not_take_are_told_until_they_are_others()
+    public async Task Certificates_rejected_by_etcd_are_reported_until_fixed()
     {
         using Harness harness = Adopting("https", Secured, SecretName);
         harness.Api.Add(Secret("ca.crt"));
@@ -58,7 +58,7 @@ public sealed class AdoptionTests
     [Theory]
     [InlineData("https", false, "uses TLS. Recreate this KvCluster with spec.tls.peer")]
     [InlineData("http", true, "does not use TLS. Recreate this KvCluster without")]
-    public async Task Members_that_would_not_hear_each_other_are_not_joined(string scheme, bool isSecured, string told)
+    public async Task Mismatched_peer_TLS_blocks_adoption(string scheme, bool isSecured, string told)
     {
         using Harness harness = Adopting(scheme, isSecured ? Secured : null, secretName: null);
 
@@ -108,7 +108,7 @@ public sealed class AdoptionTests
         Assert.Null(harness.Cluster.Status.ClusterId);
         Assert.Empty(harness.Api.All<V1Pod>());
         Assert.Empty(harness.Api.All<V1PersistentVolumeClaim>());
-        Assert.Equal(0, harness.Fate.CountOf("add"));
+        Assert.Equal(0, harness.CallFaultInjector.CountOf("add"));
     }
 
     private static V1Secret Secret(params string[] keys) => new()

@@ -15,7 +15,7 @@ public sealed class ContainerErrorTests
     [InlineData("starting\nError: no such file.\n", "Error: no such file")]
     [InlineData("System.IO.IOException: disk full\n   at A.B()\n   at C.D()", "System.IO.IOException: disk full")]
     [InlineData("kv-node: invalid configuration:\n  --name is empty\nSee 'kv-node --help'.\n", "--name is empty")]
-    public void The_last_error_is_quoted_in_words(string message, string expected) =>
+    public void The_last_error_is_quoted_as_plain_text(string message, string expected) =>
         Assert.Equal(expected, ContainerError.Of(message));
 
     [Theory]

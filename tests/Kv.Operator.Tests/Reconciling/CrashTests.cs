@@ -73,14 +73,15 @@ public sealed class CrashTests
 
     public static TheoryData<string> Scenarios => [.. Scenario.All.Select(each => each.Name)];
 
-    public static MatrixTheoryData<string, Blow> PointsAndBlows { get; } =
-        new([.. Points.Select(point => point.Name)], [.. Enum.GetValues<Blow>().Where(blow => blow != Blow.None)]);
+    public static MatrixTheoryData<string, CallFault> PointsAndBlows { get; } =
+        new([.. Points.Select(point => point.Name)],
+            [.. Enum.GetValues<CallFault>().Where(blow => blow != CallFault.None)]);
 
     public static TheoryData<string> PointNames => [.. Points.Select(point => point.Name)];
 
     [Theory]
     [MemberData(nameof(PointsAndBlows))]
-    public async Task Whatever_befalls_a_call_the_change_is_finished_once(string point, Blow blow)
+    public async Task A_change_completes_exactly_once_despite_a_fault_in_any_call(string point, CallFault blow)
     {
         (_, string scenario, Func<Call, bool> isIt) = Points.Single(each => each.Name == point);
 
@@ -90,16 +91,16 @@ public sealed class CrashTests
     /// <summary>Adds a redundant reconcile and a cache that is one event behind.</summary>
     [Theory]
     [MemberData(nameof(PointNames))]
-    public async Task A_pass_too_many_and_old_news_do_nothing_twice(string point)
+    public async Task Extra_reconciles_and_a_stale_cache_repeat_no_action(string point)
     {
         (_, string scenario, Func<Call, bool> isIt) = Points.Single(each => each.Name == point);
 
-        await RunAsync(Scenario.Named(scenario), isIt, Blow.DiesAfter, isCacheBehind: true, passes: 2);
+        await RunAsync(Scenario.Named(scenario), isIt, CallFault.DiesAfter, isCacheBehind: true, passes: 2);
     }
 
     [Theory]
     [MemberData(nameof(Scenarios))]
-    public async Task An_operator_that_dies_after_any_of_its_writes_is_followed_by_one_that_goes_on(string name)
+    public async Task The_operator_resumes_after_a_crash_following_any_write(string name)
     {
         var scenario = Scenario.Named(name);
         int number = 0;
@@ -108,7 +109,7 @@ public sealed class CrashTests
         {
             number++;
             using Harness harness = await scenario.PrepareAsync();
-            harness.Fate.Strike = Blows.AtWrite(number, Blow.DiesAfter);
+            harness.CallFaultInjector.Strike = CallFaultStrategies.AtWrite(number, CallFault.DiesAfter);
 
             await scenario.RunAsync(harness);
 
@@ -120,12 +121,12 @@ public sealed class CrashTests
     }
 
     private static async Task RunAsync(
-        Scenario scenario, Func<Call, bool> isIt, Blow blow, bool isCacheBehind, int passes)
+        Scenario scenario, Func<Call, bool> isIt, CallFault blow, bool isCacheBehind, int passes)
     {
         using Harness harness = await scenario.PrepareAsync(isCacheBehind);
         harness.Cache.Lag = 1;
         bool isHit = false;
-        harness.Fate.Strike = Blows.Once(call => isIt(call) && (isHit = true), blow);
+        harness.CallFaultInjector.Strike = CallFaultStrategies.Once(call => isIt(call) && (isHit = true), blow);
 
         await scenario.RunAsync(harness, passes);
 

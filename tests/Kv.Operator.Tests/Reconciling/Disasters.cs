@@ -13,16 +13,16 @@ internal static class Disasters
     public static void LoseQuorum(Harness harness)
     {
         harness.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-1");
-        harness.Kubelet.Troubles["demo-2"] = PodTrouble.Crashing;
+        harness.Kubelet.Troubles["demo-2"] = PodProblem.Crashing;
         foreach (string member in new[] { "demo-1", "demo-2" })
             harness.Api.MarkDeleted<V1Pod>(member);
         harness.Kubelet.Tick();
     }
 
     /// <summary>Sets every member's database size.</summary>
-    public static void Swell(Harness harness, long bytes)
+    public static void SetDatabaseSizes(Harness harness, long bytes)
     {
-        foreach (MemberLine line in harness.Members.Members)
+        foreach (MemberListItem line in harness.Members.Members)
             harness.Members.StoreBytes[SimulatedMembers.HostOf(line)] = bytes;
     }
 

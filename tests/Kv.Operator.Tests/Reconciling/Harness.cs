@@ -39,12 +39,12 @@ public sealed class Harness : IDisposable
     private Harness(Harness? from, ManualTime clock, bool isCacheBehind)
     {
         Clock = clock;
-        Api = from?.Api.Copy(Fate, clock) ?? new MemoryApi(Fate, clock);
-        Members = from?.Members.Copy(Api, Fate) ?? new SimulatedMembers(Api, Fate);
+        Api = from?.Api.Copy(CallFaultInjector, clock) ?? new MemoryApi(CallFaultInjector, clock);
+        Members = from?.Members.Copy(Api, CallFaultInjector) ?? new SimulatedMembers(Api, CallFaultInjector);
         Kubelet = new SimulatedKubelet(Api, Members, clock);
         Snapshots = new SimulatedSnapshots(Api, clock);
-        Laws = new WorldLaws(Api, Members, Uid);
-        Fate.Law = Laws.Judge;
+        Invariants = new SafetyInvariants(Api, Members, Uid);
+        CallFaultInjector.CheckInvariants = Invariants.Judge;
         Cache = new LaggingObjects(Api);
         _cached = isCacheBehind ? Cache : new LiveObjects(Api);
         _rivalCache = new LaggingObjects(Api) { Lag = 3 };
@@ -52,7 +52,7 @@ public sealed class Harness : IDisposable
         _rival = NewReconciler(_rivalCache);
     }
 
-    public Fate Fate { get; } = new();
+    public CallFaultInjector CallFaultInjector { get; } = new();
 
     public ManualTime Clock { get; }
 
@@ -64,7 +64,7 @@ public sealed class Harness : IDisposable
 
     public SimulatedSnapshots Snapshots { get; }
 
-    public WorldLaws Laws { get; }
+    public SafetyInvariants Invariants { get; }
 
     public LaggingObjects Cache { get; }
 
@@ -110,7 +110,7 @@ public sealed class Harness : IDisposable
     public void Apply(KvClusterSpec spec)
     {
         Api.Add(new V1KvCluster { Metadata = new() { Name = "demo", NamespaceProperty = "default" }, Spec = spec });
-        Laws.ClusterUid = Cluster!.Uid();
+        Invariants.ClusterUid = Cluster!.Uid();
     }
 
     public V1PersistentVolumeClaim? ClaimOf(string member) =>
@@ -192,7 +192,7 @@ public sealed class Harness : IDisposable
         for (int step = 0; step < stepsMax && quiet < 3; step++)
         {
             await StepAsync();
-            quiet = IsAsWanted() ? quiet + 1 : 0;
+            quiet = IsInDesiredState() ? quiet + 1 : 0;
         }
 
         Assert.True(quiet >= 3, Tell());
@@ -211,7 +211,7 @@ public sealed class Harness : IDisposable
         $"Last failures:\n{string.Join('\n', Failures.TakeLast(10))}";
 
     /// <summary>Whether both the simulated state and the status match the spec.</summary>
-    public bool IsAsWanted()
+    public bool IsInDesiredState()
     {
         if (Cluster is not { Status.Phase: "Running" } cluster)
             return false;
@@ -240,7 +240,7 @@ public sealed class Harness : IDisposable
     public void Dispose() => Api.Dispose();
 
     private bool IsOurs(IKubernetesObject<V1ObjectMeta> entity) =>
-        entity.GetAnnotation(Names.ClusterUid) == Laws.ClusterUid;
+        entity.GetAnnotation(Names.ClusterUid) == Invariants.ClusterUid;
 
     private static bool IsUpdated(ClusterLayout layout, V1Pod[] pods)
     {
@@ -271,12 +271,12 @@ public sealed class Harness : IDisposable
         Api,
         cached,
         Members,
-        new ClusterTrust(Api, Clock),
+        new CertificateManager(Api, Clock),
         new Listener(Events),
         new OperatorDefaults(),
         Clock)
     {
-        Times = new PlanTimes(),
+        Times = new PlanTimeouts(),
         Deletions = Deletions,
     };
 

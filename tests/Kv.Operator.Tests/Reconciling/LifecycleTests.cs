@@ -52,7 +52,7 @@ public sealed class LifecycleTests : IDisposable
                 await StepAsync();
         }
 
-        await UntilAsync(_world.IsAsWanted);
+        await UntilAsync(_world.IsInDesiredState);
         Assert.All(_world.Cluster!.Status.Members!, member =>
             Assert.Equal(_keys.Acknowledged.ToArray(), _keys.OnVolumeOf(member.Name)));
         Assert.Empty(_backups.Written.Except(_unwanted).Except(_backups.Kept.Keys));
@@ -96,11 +96,11 @@ public sealed class LifecycleTests : IDisposable
                 ChangeSnapshots(random, $"manual-{change}");
                 break;
             case 13:
-                await UntilAsync(_world.IsAsWanted);
+                await UntilAsync(_world.IsInDesiredState);
                 await (random.Next(2) == 0 ? StartEmptyAsync() : RestoreAsync(random, $"final-{change}"));
                 break;
             default:
-                await UntilAsync(_world.IsAsWanted);
+                await UntilAsync(_world.IsInDesiredState);
                 if (_world.Members.VoterCount >= 3)
                     await DamageAsync(random, SimulatedMembers.HostOf(_world.Members.Members[random.Next(3)]));
                 break;
@@ -133,7 +133,7 @@ public sealed class LifecycleTests : IDisposable
                 _world.Api.Change<V1KvSnapshot>(chosen.Name(), each => each.Spec.DeletionPolicy = policy);
                 _backups.Delete(chosen.Name());
                 if (policy == SnapshotDeletion.Delete)
-                    _unwanted.Add(SnapshotSite.Of(chosen).Url);
+                    _unwanted.Add(SnapshotStorage.Of(chosen).Url);
                 break;
         }
     }
@@ -163,7 +163,7 @@ public sealed class LifecycleTests : IDisposable
                 _world.Kubelet.Frozen.Clear();
                 break;
             default:
-                _world.Kubelet.Troubles[member] = PodTrouble.OutOfMemory;
+                _world.Kubelet.Troubles[member] = PodProblem.OutOfMemory;
                 DateTimeOffset end = _world.Clock.GetUtcNow().AddMinutes(1);
                 await UntilAsync(() => _world.Clock.GetUtcNow() > end);
                 Assert.True(_world.Members.IsVoter(member));
@@ -243,7 +243,7 @@ public sealed class LifecycleTests : IDisposable
         var location = new Uri(Snapshot().Status.Location!);
         if (random.Next(2) == 0)
             await DeleteDefinitionsAsync(random);
-        await UntilAsync(_world.IsAsWanted);
+        await UntilAsync(_world.IsInDesiredState);
 
         string[] members = [.. _world.Members.Members.Select(SimulatedMembers.HostOf)];
         KvClusterSpec spec = await DeleteClusterAsync(VolumeRetention.Delete);
@@ -309,13 +309,13 @@ public sealed class LifecycleTests : IDisposable
 
     private async Task OperateAsync()
     {
-        _world.Fate.Law = JudgeRetention;
+        _world.CallFaultInjector.CheckInvariants = JudgeRetention;
         await _backups.StepAsync(1);
-        _world.Fate.Law = call =>
+        _world.CallFaultInjector.CheckInvariants = call =>
         {
             // The laws assume that the finalizer stays until the cluster is deleted.
             if (_world.Deletions is null || call.What != "update V1KvCluster")
-                _world.Laws.Judge(call);
+                _world.Invariants.Judge(call);
         };
         await _world.PassAsync();
     }
@@ -327,7 +327,7 @@ public sealed class LifecycleTests : IDisposable
             return;
         Assert.Equal(_world.Cluster!.Uid(), expired.GetAnnotation(Names.ClusterUid));
         Assert.Contains(_backups.Snapshots, other => other.Uid() != expired.Uid() && SnapshotReport.IsGood(other));
-        _unwanted.Add(SnapshotSite.Of(expired).Url);
+        _unwanted.Add(SnapshotStorage.Of(expired).Url);
     }
 
     private void CollectGarbage<TEntity>(Action<string> delete)

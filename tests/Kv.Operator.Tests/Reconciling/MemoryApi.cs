@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.Reconciling;
 /// <summary>An in-memory API server with the features that the reconciler uses: resource versions, preconditions, the
 /// status subresource, finalizers, apply (as a merge) and dry runs. Deleted pods and claims remain until the simulated
 /// kubelet removes them.</summary>
-public sealed class MemoryApi(Fate fate, TimeProvider clock) : IKubernetesClient
+public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKubernetesClient
 {
     private SortedDictionary<string, object> _objects = new(StringComparer.Ordinal);
     private List<(string Key, object? Object)> _journal = [];
@@ -31,7 +31,7 @@ public sealed class MemoryApi(Fate fate, TimeProvider clock) : IKubernetesClient
     public Type? Unknown { get; set; }
 
     /// <summary>Copies the stored objects for another operator.</summary>
-    public MemoryApi Copy(Fate itsFate, TimeProvider itsClock) => new(itsFate, itsClock)
+    public MemoryApi Copy(CallFaultInjector itsFate, TimeProvider itsClock) => new(itsFate, itsClock)
     {
         _objects = new SortedDictionary<string, object>(_objects, StringComparer.Ordinal),
         _journal = [.. _journal],
@@ -280,7 +280,7 @@ public sealed class MemoryApi(Fate fate, TimeProvider clock) : IKubernetesClient
         {
             return Task.FromResult(answer());
         }
-        catch (Exception refused) when (refused is not PlanBrokenException)
+        catch (Exception refused) when (refused is not UnsafeActionException)
         {
             return Task.FromException<T>(refused);
         }

@@ -9,7 +9,7 @@ public sealed class PlacementTests
     private const string Zone = "topology.kubernetes.io/zone";
 
     [Fact]
-    public async Task Those_that_stay_are_spread_over_zones_as_evenly_as_before()
+    public async Task Scaling_in_keeps_members_spread_across_zones()
     {
         using var harness = new Harness(replicas: 5);
         foreach ((string node, string zone) in new[] { ("n1", "a"), ("n2", "b"), ("n3", "c") })
@@ -27,7 +27,7 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public async Task In_one_zone_the_fullest_node_gives_first()
+    public async Task Within_a_zone_scaling_in_starts_with_the_fullest_node()
     {
         using var harness = new Harness(replicas: 4);
         AddNode(harness, "n1", "a");
@@ -45,10 +45,10 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public async Task Where_nodes_may_not_be_read_the_highest_number_leaves()
+    public async Task Without_access_to_nodes_scaling_in_removes_the_highest_serial()
     {
         using var harness = new Harness(replicas: 3);
-        harness.Fate.Forbid = call => call.What == "get V1Node";
+        harness.CallFaultInjector.Forbid = call => call.What == "get V1Node";
         AddNode(harness, "n1", "a");
         AddNode(harness, "n2", "b");
         await harness.SettleAsync();
@@ -62,16 +62,16 @@ public sealed class PlacementTests
 
     /// <summary>A node's zone is cached for an hour.</summary>
     [Fact]
-    public async Task Nodes_are_not_asked_at_each_look()
+    public async Task Node_lookups_are_cached_between_reconciles()
     {
         using var harness = new Harness(replicas: 1);
         AddNode(harness, "n1", "a");
         await harness.SettleAsync();
         int asked = 0;
-        harness.Fate.Strike = call =>
+        harness.CallFaultInjector.Strike = call =>
         {
             asked += call.What == "get V1Node" ? 1 : 0;
-            return Blow.None;
+            return CallFault.None;
         };
 
         for (int pass = 0; pass < 50; pass++)

@@ -11,7 +11,7 @@ public sealed partial class ReasonTests
     private static readonly Lazy<Task<Harness[]>> Worlds = new(RunAsync);
 
     [Fact]
-    public async Task Every_reason_that_is_documented_is_given_in_some_world()
+    public async Task Every_documented_reason_occurs_in_some_scenario()
     {
         HashSet<(string, string)> given = await GivenAsync();
 
@@ -33,7 +33,7 @@ public sealed partial class ReasonTests
     }
 
     [Fact]
-    public async Task Every_decision_is_told_as_an_event_in_some_world()
+    public async Task Every_action_and_obstacle_emits_an_event_in_some_scenario()
     {
         IEnumerable<string> actions = typeof(ClusterAction).GetNestedTypes().Select(type => type.Name)
             .Except([nameof(ClusterAction.Nothing), nameof(ClusterAction.Wait), nameof(ClusterAction.Blocked)]);
@@ -44,7 +44,7 @@ public sealed partial class ReasonTests
     }
 
     [Fact]
-    public async Task Every_phase_that_is_documented_is_given_in_some_world_and_no_other()
+    public async Task The_scenarios_produce_exactly_the_documented_phases()
     {
         IEnumerable<string> documented = Rows("Progressing").Where(each => each is not ("AllAsWanted" or "QuorumLost"))
             .Concat(["Running", "Blocked", "Unavailable", "Invalid"]);
@@ -97,7 +97,7 @@ public sealed partial class ReasonTests
             worlds.Add(harness);
         }
 
-        foreach ((_, Func<Task<Harness>> run) in Misfortunes.All)
+        foreach ((_, Func<Task<Harness>> run) in FailureScenarios.All)
             worlds.Add(await run());
         return [.. worlds];
     }

@@ -9,7 +9,7 @@ namespace Kv.Operator.Tests.Reconciling;
 public sealed class ReconcilerTests
 {
     [Fact]
-    public async Task A_cluster_of_three_is_made_of_nothing()
+    public async Task A_cluster_of_three_is_created_from_scratch()
     {
         using var harness = new Harness();
 
@@ -29,26 +29,26 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_cluster_that_is_as_wanted_costs_no_write()
+    public async Task A_converged_cluster_causes_no_API_writes()
     {
         using var harness = new Harness();
         await harness.SettleAsync();
-        int writes = harness.Fate.WriteCount;
+        int writes = harness.CallFaultInjector.WriteCount;
 
         for (int pass = 0; pass < 50; pass++)
             await harness.StepAsync();
 
-        Assert.Equal(writes, harness.Fate.WriteCount);
+        Assert.Equal(writes, harness.CallFaultInjector.WriteCount);
     }
 
     [Fact]
-    public async Task An_alarm_is_told_of_the_member_that_it_was_raised_for()
+    public async Task An_alarm_is_shown_on_the_affected_member()
     {
         using var harness = new Harness();
         await harness.SettleAsync();
         ulong id = harness.Members.Members.Single(line => SimulatedMembers.HostOf(line) == "demo-1").Id;
 
-        harness.Members.Alarms.Add(new AlarmFound(id, AlarmKind.Corrupt));
+        harness.Members.Alarms.Add(new ObservedAlarm(id, AlarmKind.Corrupt));
         await harness.StepAsync();
 
         Assert.Equal(
@@ -57,7 +57,7 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
-    public async Task Members_come_and_go_by_their_number()
+    public async Task Scaling_follows_replicas_and_never_reuses_a_serial()
     {
         using var harness = new Harness();
         await harness.SettleAsync();
@@ -76,7 +76,7 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_volume_that_is_deleted_leads_to_another_member()
+    public async Task A_member_whose_volume_is_deleted_is_replaced()
     {
         using var harness = new Harness();
         await harness.SettleAsync();
@@ -89,7 +89,7 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_volume_that_is_emptied_leads_to_another_member()
+    public async Task A_member_whose_volume_is_emptied_is_replaced()
     {
         using var harness = new Harness();
         await harness.SettleAsync();
@@ -107,7 +107,7 @@ public sealed class ReconcilerTests
     [Theory]
     [InlineData("demo-0")]
     [InlineData("demo-2")]
-    public async Task A_member_that_had_data_never_starts_without_though_its_pod_is_the_first(string member)
+    public async Task A_member_that_lost_its_data_never_restarts_empty_in_its_original_pod(string member)
     {
         using var harness = new Harness();
         await harness.SettleAsync();
@@ -127,7 +127,7 @@ public sealed class ReconcilerTests
     [Theory]
     [InlineData(3)]
     [InlineData(4)]
-    public async Task A_learner_that_is_not_on_record_is_taken_in_or_taken_out(int replicas)
+    public async Task An_unrecorded_learner_is_adopted_or_removed(int replicas)
     {
         using var harness = new Harness();
         await harness.SettleAsync();
@@ -144,11 +144,11 @@ public sealed class ReconcilerTests
     /// <summary>If one member were removed and the other's pod then ended, only one of two voters would remain.
     /// </summary>
     [Fact]
-    public async Task A_member_with_data_stays_while_the_volume_of_another_goes()
+    public async Task A_member_with_data_is_kept_while_another_volume_is_being_deleted()
     {
         using var harness = new Harness();
         await harness.SettleAsync();
-        harness.Kubelet.Troubles["demo-1"] = PodTrouble.ImageMissing;
+        harness.Kubelet.Troubles["demo-1"] = PodProblem.ImageMissing;
         harness.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-2");
         harness.Change(cluster => cluster.Spec.Replicas = 2);
         for (int step = 0; step < 40; step++)
@@ -162,7 +162,7 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
-    public async Task Shared_objects_that_somebody_deletes_come_back()
+    public async Task Deleted_shared_objects_are_recreated()
     {
         using var harness = new Harness(replicas: 1, isCacheBehind: true);
         await harness.SettleAsync();
@@ -177,7 +177,7 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_bad_image_stops_after_one_member_and_a_good_one_mends_it()
+    public async Task A_bad_image_stops_the_rollout_at_one_member_until_it_is_corrected()
     {
         using var harness = new Harness();
         await harness.SettleAsync();
@@ -198,7 +198,7 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_bad_image_is_mended_by_taking_it_back()
+    public async Task Reverting_a_bad_image_repairs_the_cluster()
     {
         using var harness = new Harness();
         await harness.SettleAsync();
@@ -217,7 +217,7 @@ public sealed class ReconcilerTests
     [Theory]
     [InlineData(VolumeRetention.Retain, 3)]
     [InlineData(VolumeRetention.Delete, 0)]
-    public async Task A_deleted_cluster_leaves_its_volumes_or_not(VolumeRetention fate, int left)
+    public async Task Deleting_a_cluster_follows_the_volume_retention_policy(VolumeRetention fate, int left)
     {
         using var harness = new Harness();
         await harness.SettleAsync();
@@ -233,7 +233,7 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
-    public async Task What_stands_in_the_way_is_reported_and_left_alone()
+    public async Task A_conflicting_PVC_is_reported_and_left_unchanged()
     {
         using var harness = new Harness();
         harness.Api.Add(new V1PersistentVolumeClaim
@@ -260,7 +260,7 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_wrong_specification_is_told_by_field()
+    public async Task An_invalid_spec_is_reported_with_the_field_name()
     {
         using var harness = new Harness();
         harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Storage.Size = "a lot");
@@ -272,7 +272,7 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_paused_cluster_is_looked_at_and_left_alone()
+    public async Task A_paused_cluster_only_gets_status_updates()
     {
         using var harness = new Harness();
         await harness.SettleAsync();
@@ -291,11 +291,11 @@ public sealed class ReconcilerTests
     /// <summary>The next operator must recover from a crash before or after any write.</summary>
     [Theory]
     [Seeds(25)]
-    public async Task An_operator_that_dies_again_and_again_gets_there(int seed)
+    public async Task The_cluster_converges_despite_repeated_operator_crashes(int seed)
     {
         var random = new Random(seed);
         using var harness = new Harness();
-        harness.Fate.Strike = Blows.Deaths(random, inWrites: 3);
+        harness.CallFaultInjector.Strike = CallFaultStrategies.Deaths(random, inWrites: 3);
         for (int change = 0; change < 4; change++)
         {
             int steps = random.Next(5, 60);

@@ -45,7 +45,7 @@ public sealed class RefusalTests
     {
         using var harness = new Harness();
         await harness.SettleAsync();
-        harness.Kubelet.Troubles["demo-1"] = PodTrouble.OutOfMemory;
+        harness.Kubelet.Troubles["demo-1"] = PodProblem.OutOfMemory;
         harness.Api.MarkDeleted<V1Pod>("demo-1");
         await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Count == 3 && !harness.Members.IsUp("demo-1"));
         harness.Api.Forbids = entity => entity is V1Pod ? "denied by a policy" : null;
@@ -62,14 +62,17 @@ public sealed class RefusalTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_Service_that_is_refused_does_not_keep_members_from_being_mended(bool isFault)
+    public async Task A_rejected_Service_does_not_block_member_repair(bool isFault)
     {
         using var harness = new Harness();
         await harness.SettleAsync();
         if (isFault)
-            harness.Fate.Strike = call => call.What == "apply V1Service" ? Blow.ServerFault : Blow.None;
+        {
+            harness.CallFaultInjector.Strike = call =>
+                call.What == "apply V1Service" ? CallFault.ServerFault : CallFault.None;
+        }
         else
-            harness.Fate.Forbid = call => call.What == "apply V1Service";
+            harness.CallFaultInjector.Forbid = call => call.What == "apply V1Service";
         harness.Change(cluster =>
             cluster.Spec.ClientService = new ClientServiceSpec { Type = ServiceKind.LoadBalancer });
 
@@ -79,8 +82,8 @@ public sealed class RefusalTests
 
         Assert.True(harness.Members.IsUp("demo-1"), harness.Tell());
         AssertDegraded(harness, "NotAllowed");
-        harness.Fate.Strike = null;
-        harness.Fate.Forbid = null;
+        harness.CallFaultInjector.Strike = null;
+        harness.CallFaultInjector.Forbid = null;
         await harness.SettleAsync();
     }
 
@@ -89,7 +92,7 @@ public sealed class RefusalTests
     {
         using var harness = new Harness();
         await harness.SettleAsync();
-        harness.Fate.Forbid = call => call.What == "update V1PersistentVolumeClaim";
+        harness.CallFaultInjector.Forbid = call => call.What == "update V1PersistentVolumeClaim";
 
         harness.Change(cluster =>
         {
@@ -102,19 +105,19 @@ public sealed class RefusalTests
         await harness.StepUntilAsync(() => harness.Cluster!.Status.Phase == "Blocked");
 
         AssertDegraded(harness, "NotAllowed");
-        harness.Fate.Forbid = null;
+        harness.CallFaultInjector.Forbid = null;
         await harness.SettleAsync();
     }
 
     /// <summary>The IP address of a pod on a lost node may be reassigned to another cluster's pod.</summary>
     [Fact]
-    public async Task What_a_member_of_another_cluster_says_is_not_listened_to()
+    public async Task Responses_from_a_member_of_another_cluster_are_ignored()
     {
         using var harness = new Harness();
         await harness.SettleAsync();
         harness.Members.Impostors["demo-1"] = new MemberReport(
-            new MemberAnswer("demo-1", Id: 9, ClusterId: 0xbad) { LeaderId = 9, Term = 99, ServesReads = true },
-            [new MemberLine(9, "other-0", "http://other-0.other-peers.default.svc.cluster.local:2380", false)],
+            new ObservedMemberStatus("demo-1", Id: 9, ClusterId: 0xbad) { LeaderId = 9, Term = 99, ServesReads = true },
+            [new MemberListItem(9, "other-0", "http://other-0.other-peers.default.svc.cluster.local:2380", false)],
             HasAlarms: false);
 
         for (int step = 0; step < 30; step++)
@@ -130,10 +133,10 @@ public sealed class RefusalTests
         using var harness = new Harness();
         await harness.SettleAsync();
         bool wasAsked = false;
-        harness.Fate.Strike = call =>
+        harness.CallFaultInjector.Strike = call =>
         {
             wasAsked |= call.What == "ask";
-            return Blow.None;
+            return CallFault.None;
         };
 
         harness.Api.MarkDeleted<V1KvCluster>("demo");

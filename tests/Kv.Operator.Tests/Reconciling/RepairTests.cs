@@ -16,7 +16,7 @@ public sealed class RepairTests
     {
         using var harness = new Harness();
         await harness.SettleAsync();
-        harness.Fate.Forbid = call => !mayReadNodes && call.What == "get V1Node";
+        harness.CallFaultInjector.Forbid = call => !mayReadNodes && call.What == "get V1Node";
         harness.Kubelet.LoseNodeOf("demo-1");
         if (isEvicted)
             harness.Api.MarkDeleted<V1Pod>("demo-1");
@@ -36,7 +36,7 @@ public sealed class RepairTests
     [InlineData("kv-node", "Error", "kv-node: invalid configuration:\n  unknown flag", false)]
     [InlineData("istio-proxy", "Error", "", false)]
     [InlineData("kv-node", "Error", "checksum mismatch", true)]
-    public async Task Only_crashes_that_the_data_may_explain_cost_a_volume(
+    public async Task Only_crashes_that_may_be_caused_by_data_replace_a_volume(
         string container, string reason, string message, bool isReplaced)
     {
         using var harness = new Harness();
@@ -90,12 +90,12 @@ public sealed class RepairTests
     public async Task A_learner_that_never_started_loses_only_its_empty_volume_and_only_after_its_removal()
     {
         using var harness = new Harness();
-        harness.Kubelet.Troubles["demo-2"] = PodTrouble.ImageMissing;
+        harness.Kubelet.Troubles["demo-2"] = PodProblem.ImageMissing;
         await harness.RunAsync(minutes: 29);
         Assert.Null(harness.ClaimOf("demo-2")!.GetAnnotation(Names.InitializedFor));
         Assert.False(harness.Members.IsVoter("demo-2"));
 
-        await harness.SettleAsync(); // WorldLaws rejects deleting the volume of a listed member.
+        await harness.SettleAsync(); // SafetyInvariants rejects deleting the volume of a listed member.
 
         Assert.Equal(
             ["data-demo-0", "data-demo-1", "data-demo-3"],

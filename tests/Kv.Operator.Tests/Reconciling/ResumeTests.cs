@@ -53,7 +53,7 @@ public sealed class ResumeTests
     }
 
     [Fact]
-    public async Task Starting_empty_skips_taken_numbers_and_a_later_cluster_must_choose()
+    public async Task Starting_empty_skips_used_serials_and_a_later_resume_needs_a_cluster_ID()
     {
         using var harness = new Harness();
         await harness.SettleAsync();

@@ -106,15 +106,16 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
             HasJoined = true,
             Removes = 3,
         },
-        new("defragment", 3, harness => Disasters.Swell(harness, 600L << 20))
+        new("defragment", 3, harness => Disasters.SetDatabaseSizes(harness, 600L << 20))
         {
-            IsDone = harness => harness.Members.StoreBytes.Count == 0 && harness.Fate.CountOf("defragment") == 3,
+            IsDone = harness => harness.Members.StoreBytes.Count == 0 &&
+                harness.CallFaultInjector.CountOf("defragment") == 3,
         },
         new("make room", 3, harness =>
         {
-            Disasters.Swell(harness, 100L << 30);
+            Disasters.SetDatabaseSizes(harness, 100L << 30);
             harness.Members.FullOfHistory.UnionWith(harness.Members.StoreBytes.Keys);
-            harness.Members.Alarms.Add(new AlarmFound(harness.Members.Leader, AlarmKind.NoSpace));
+            harness.Members.Alarms.Add(new ObservedAlarm(harness.Members.Leader, AlarmKind.NoSpace));
         })
         {
             IsDone = harness => harness.Members is { StoreBytes.Count: 0, Alarms.Count: 0 },
@@ -134,7 +135,8 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
     }
 
     /// <summary>Whether the scenario has reached its final state.</summary>
-    public bool IsOver(Harness harness) => IsEnd ? harness.Cluster is null : harness.IsAsWanted() && IsDone(harness);
+    public bool IsOver(Harness harness) => IsEnd ? harness.Cluster is null : harness.IsInDesiredState() &&
+        IsDone(harness);
 
     /// <summary>Applies the change and reconciles until the final state.</summary>
     /// <param name="passes">Reconciles per simulation tick.</param>
@@ -186,9 +188,9 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
     }
 
     private static (int Adds, int Removes, int Volumes) Count(Harness harness) => (
-        harness.Fate.CountOf("add"),
-        harness.Fate.CountOf("remove"),
-        harness.Laws.CreatedOf<V1PersistentVolumeClaim>());
+        harness.CallFaultInjector.CountOf("add"),
+        harness.CallFaultInjector.CountOf("remove"),
+        harness.Invariants.CreatedOf<V1PersistentVolumeClaim>());
 
     private static Scenario Scale(int from, int to) =>
         new($"{from} to {to}", from, harness => harness.Change(cluster => cluster.Spec.Replicas = to))

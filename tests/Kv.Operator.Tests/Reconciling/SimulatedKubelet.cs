@@ -16,7 +16,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     public HashSet<string> BadImages { get; } = [];
 
     /// <summary>Members whose pods do not run, and why.</summary>
-    public Dictionary<string, PodTrouble> Troubles { get; } = [];
+    public Dictionary<string, PodProblem> Troubles { get; } = [];
 
     /// <summary>The minimum volume size per member. Below it, the member or its init container fails.</summary>
     public Dictionary<string, long> RoomNeeded { get; } = [];
@@ -74,19 +74,19 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             return;
 
         string image = pod.Spec.Containers![0].Image!;
-        PodTrouble trouble = BadImages.Contains(image)
-            ? PodTrouble.ImageMissing
+        PodProblem trouble = BadImages.Contains(image)
+            ? PodProblem.ImageMissing
             : Troubles.GetValueOrDefault(pod.Name());
         if (claim.Status.Capacity?["storage"].ToInt64() < RoomNeeded.GetValueOrDefault(pod.Name()))
-            trouble = pod.Spec.InitContainers is { Count: > 0 } ? PodTrouble.InitFailing : PodTrouble.Crashing;
-        if (trouble == PodTrouble.InitFailing && pod.Spec.InitContainers is not { Count: > 0 })
-            trouble = PodTrouble.None;
-        if (trouble == PodTrouble.None && !members.Start(pod, claim))
-            trouble = PodTrouble.Crashing;
-        bool runs = trouble == PodTrouble.None;
+            trouble = pod.Spec.InitContainers is { Count: > 0 } ? PodProblem.InitFailing : PodProblem.Crashing;
+        if (trouble == PodProblem.InitFailing && pod.Spec.InitContainers is not { Count: > 0 })
+            trouble = PodProblem.None;
+        if (trouble == PodProblem.None && !members.Start(pod, claim))
+            trouble = PodProblem.Crashing;
+        bool runs = trouble == PodProblem.None;
         api.Change<V1Pod>(pod.Name(), changed =>
         {
-            if (trouble != PodTrouble.Unschedulable)
+            if (trouble != PodProblem.Unschedulable)
             {
                 changed.Spec.NodeName ??= Schedule();
                 changed.Status.PodIP = "10.0.0.1";
@@ -100,7 +100,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             changed.Status.Conditions =
             [
                 Condition("Ready", runs, since),
-                Condition("PodScheduled", trouble != PodTrouble.Unschedulable, since),
+                Condition("PodScheduled", trouble != PodProblem.Unschedulable, since),
             ];
         });
     }
@@ -112,32 +112,32 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         LastTransitionTime = since ?? clock.GetUtcNow().UtcDateTime,
     };
 
-    private static V1ContainerStatus Container(string image, PodTrouble trouble) => new()
+    private static V1ContainerStatus Container(string image, PodProblem trouble) => new()
     {
         Name = "kv-node",
         Image = image,
-        Ready = trouble == PodTrouble.None,
-        RestartCount = trouble is PodTrouble.Crashing or PodTrouble.OutOfMemory ? 6 : 0,
+        Ready = trouble == PodProblem.None,
+        RestartCount = trouble is PodProblem.Crashing or PodProblem.OutOfMemory ? 6 : 0,
         State = trouble switch
         {
-            PodTrouble.None => new V1ContainerState { Running = new V1ContainerStateRunning() },
-            PodTrouble.ImageMissing => Waiting("ImagePullBackOff"),
-            PodTrouble.Unschedulable => null,
-            PodTrouble.InitFailing => Waiting("PodInitializing"),
+            PodProblem.None => new V1ContainerState { Running = new V1ContainerStateRunning() },
+            PodProblem.ImageMissing => Waiting("ImagePullBackOff"),
+            PodProblem.Unschedulable => null,
+            PodProblem.InitFailing => Waiting("PodInitializing"),
             _ => Waiting("CrashLoopBackOff"),
         },
-        LastState = trouble == PodTrouble.OutOfMemory
+        LastState = trouble == PodProblem.OutOfMemory
             ? new V1ContainerState { Terminated = new V1ContainerStateTerminated { Reason = "OOMKilled" } }
             : null,
     };
 
-    private static V1ContainerStatus Step(V1Container step, PodTrouble trouble) => new()
+    private static V1ContainerStatus Step(V1Container step, PodProblem trouble) => new()
     {
         Name = step.Name,
-        State = trouble == PodTrouble.InitFailing
+        State = trouble == PodProblem.InitFailing
             ? Waiting("CrashLoopBackOff")
             : new V1ContainerState { Terminated = new V1ContainerStateTerminated { Reason = "Completed" } },
-        LastState = trouble == PodTrouble.InitFailing
+        LastState = trouble == PodProblem.InitFailing
             ? new V1ContainerState
             {
                 Terminated = new V1ContainerStateTerminated { ExitCode = 1, Message = "...\nError: it is damaged\n" },

@@ -9,7 +9,7 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Simulates a cluster's members without a Raft log: the membership, data locations, leader and each member's
 /// view. An unsafe membership change fails the test.</summary>
-public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
+public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IMemberClient
 {
     private const long RoomyBytes = 20480;
     private const ulong FirstClusterId = 0xc1;
@@ -18,13 +18,13 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
     private Dictionary<ulong, string> _views = []; // each member's view of the membership
     private readonly HashSet<string> _ran = []; // pods whose process has had data
     private HashSet<string> _etcds = []; // external etcd members
-    private List<MemberLine> _members = [];
+    private List<MemberListItem> _members = [];
     private ulong _nextId = 0xa0;
     private ulong _clusterId = FirstClusterId;
 
-    public IReadOnlyList<MemberLine> Members => _members;
+    public IReadOnlyList<MemberListItem> Members => _members;
 
-    public List<AlarmFound> Alarms { get; } = [];
+    public List<ObservedAlarm> Alarms { get; } = [];
 
     /// <summary>The sizes of unusually large databases. Defragmentation reduces them.</summary>
     public Dictionary<string, long> StoreBytes { get; } = [];
@@ -68,7 +68,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
     public int VoterCount => _members.Count(line => !line.IsLearner);
 
     /// <summary>Copies the members for another harness, without their injected faults.</summary>
-    public SimulatedMembers Copy(MemoryApi itsApi, Fate itsFate) => new(itsApi, itsFate)
+    public SimulatedMembers Copy(MemoryApi itsApi, CallFaultInjector itsFate) => new(itsApi, itsFate)
     {
         _data = new Dictionary<string, ulong>(_data),
         _views = new Dictionary<ulong, string>(_views),
@@ -79,7 +79,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
         Leader = Leader,
     };
 
-    public static string HostOf(MemberLine line) => new Uri(line.PeerUrl).Host.Split('.')[0];
+    public static string HostOf(MemberListItem line) => new Uri(line.PeerUrl).Host.Split('.')[0];
 
     /// <summary>Silently erases a volume's data.</summary>
     public void Empty(string member) => _data.Remove(ClaimOf(member)?.Uid() ?? "");
@@ -100,7 +100,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
         {
             string name = $"etcd-{number}";
             _etcds.Add(name);
-            _members.Add(new MemberLine(_nextId++, name, $"{EtcdPeerScheme}://{name}.etcd:2380", IsLearner: false)
+            _members.Add(new MemberListItem(_nextId++, name, $"{EtcdPeerScheme}://{name}.etcd:2380", IsLearner: false)
             {
                 ClientUrls = [$"http://{name}.etcd:2379"],
             });
@@ -133,18 +133,18 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     private bool IsQuorum(Func<string, bool> counts)
     {
-        MemberLine[] voters = [.. _members.Where(line => !line.IsLearner)];
+        MemberListItem[] voters = [.. _members.Where(line => !line.IsLearner)];
         return voters.Length > 0 && voters.Count(line => counts(HostOf(line))) >= (voters.Length / 2) + 1;
     }
 
     /// <summary>Applies a delayed MemberAdd request.</summary>
     public void AddLate(string peerUrl, bool isLearner) =>
-        _members.Add(new MemberLine(_nextId++, "", peerUrl, isLearner));
+        _members.Add(new MemberListItem(_nextId++, "", peerUrl, isLearner));
 
     /// <summary>Updates every member's view and elects a leader.</summary>
     public void Tick()
     {
-        foreach (MemberLine line in _members)
+        foreach (MemberListItem line in _members)
             _views[line.Id] = View();
         Elect();
     }
@@ -203,8 +203,8 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
         }
     }
 
-    public Task<IReadOnlyList<AlarmFound>> ListAlarmsAsync(MemberEndpoint member, CancellationToken stop) =>
-        Task.FromResult<IReadOnlyList<AlarmFound>>([.. Alarms]);
+    public Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken stop) =>
+        Task.FromResult<IReadOnlyList<ObservedAlarm>>([.. Alarms]);
 
     public Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken stop) => Change("add", () =>
     {
@@ -215,7 +215,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
         Demand(!_members.Exists(line => line.IsLearner), "a second learner");
         Demand(HasOneView(), "a change of members while another is under way");
         Demand(_members.TrueForAll(line => IsUp(HostOf(line))), "a member more while one does not serve");
-        _members.Add(new MemberLine(_nextId++, "", peerUrl, IsLearner: true));
+        _members.Add(new MemberListItem(_nextId++, "", peerUrl, IsLearner: true));
     });
 
     public Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken stop) => Change("promote", () =>
@@ -232,7 +232,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     public Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken stop) => Change("remove", () =>
     {
-        MemberLine line = _members.Find(line => line.Id == id)
+        MemberListItem line = _members.Find(line => line.Id == id)
             ?? throw new MemberCallException("etcdserver: member not found");
         Demand(HasOneView(), "a removal while another change is under way");
         if (_etcds.Contains(HostOf(line)))
@@ -253,12 +253,12 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
             StoreBytes.Remove(member.Member);
     });
 
-    public Task DisarmAsync(MemberEndpoint member, AlarmFound alarm, CancellationToken stop) =>
+    public Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken stop) =>
         Change("disarm", () => Alarms.Remove(alarm));
 
     /// <summary>An original etcd member may be removed only on request, after all new members have joined, and when it
     /// is not the leader.</summary>
-    private void DemandFinal(MemberLine line)
+    private void DemandFinal(MemberListItem line)
     {
         V1KvCluster cluster = api.All<V1KvCluster>().Single();
         Demand(cluster.Spec.Bootstrap?.FromEtcd?.Finalize == true, "a removal that nobody asked for");
@@ -273,7 +273,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
     private static void Demand(bool isLawful, string what)
     {
         if (!isLawful)
-            throw new PlanBrokenException(what);
+            throw new UnsafeActionException(what);
     }
 
     private static bool IsReady(V1Pod pod) =>
@@ -289,7 +289,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
         ulong id = isEtcd ? _members.First(line => HostOf(line) == member).Id : MemberOn(member)!.Value;
         bool isLearner = _members.First(line => line.Id == id).IsLearner;
         bool serves = !isLearner && Serves();
-        var answer = new MemberAnswer(member, id, isEtcd ? EtcdClusterId : _clusterId)
+        var answer = new ObservedMemberStatus(member, id, isEtcd ? EtcdClusterId : _clusterId)
         {
             LeaderId = Leader,
             IsLearner = isLearner,
@@ -348,16 +348,16 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
             bool isAgain = pod.Spec.InitContainers is { Count: > 0 } && api.All<V1KvCluster>().Single()
                 .Status.Recovery?.Step == nameof(RecoveryStep.Seeding);
             Demand(_members.Count == 0 || isAgain, "a second cluster");
-            Demand(!isAgain || IsNobodyElse(pod), "a second cluster beside the old one");
+            Demand(!isAgain || IsOnlyLiveMember(pod), "a second cluster beside the old one");
             _clusterId += _members.Count == 0 ? 0UL : 1UL;
             _members.Clear();
             Alarms.Clear();
             id = _nextId++;
-            _members.Add(new MemberLine(id, pod.Name(), told[(told.LastIndexOf('=') + 1)..], IsLearner: false));
+            _members.Add(new MemberListItem(id, pod.Name(), told[(told.LastIndexOf('=') + 1)..], IsLearner: false));
         }
         else
         {
-            MemberLine? self = _members.Find(line => HostOf(line) == pod.Name());
+            MemberListItem? self = _members.Find(line => HostOf(line) == pod.Name());
             bool mayJoin = self is { IsLearner: true } && HasQuorum() && told.Split(',').Length == _members.Count;
             if (!mayJoin)
                 return false;
@@ -371,13 +371,13 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
     /// <summary>Removes all other members, as --force-new-cluster does.</summary>
     private int ForceAlone(V1Pod pod, ulong id)
     {
-        Demand(IsNobodyElse(pod), "a second majority");
+        Demand(IsOnlyLiveMember(pod), "a second majority");
         _members.RemoveAll(line => line.Id != id);
         return 0;
     }
 
     /// <summary>Whether no other volume of the cluster has a pod, or could be given one.</summary>
-    private bool IsNobodyElse(V1Pod pod) =>
+    private bool IsOnlyLiveMember(V1Pod pod) =>
         api.All<V1Pod>().All(other => other.Name() == pod.Name() || !IsSame(other, pod)) &&
         api.All<V1PersistentVolumeClaim>().All(claim => claim.Name() == $"data-{pod.Name()}" || !IsSame(claim, pod) ||
             claim.GetLabel(Names.Retained) == "true" || claim.DeletionTimestamp() is not null);
@@ -387,7 +387,7 @@ public sealed class SimulatedMembers(MemoryApi api, Fate fate) : IMemberCalls
 
     private void Elect()
     {
-        MemberLine[] up = [.. _members.Where(line => !line.IsLearner && Answers(HostOf(line)))];
+        MemberListItem[] up = [.. _members.Where(line => !line.IsLearner && Answers(HostOf(line)))];
         if (!Serves())
             Leader = 0;
         else if (Array.TrueForAll(up, line => line.Id != Leader))

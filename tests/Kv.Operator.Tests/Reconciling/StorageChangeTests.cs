@@ -19,10 +19,10 @@ public sealed class StorageChangeTests
         harness.Api.Change<V1PersistentVolumeClaim>("data-demo-0", claim => claim.Status.Conditions = [pending]);
 
         await harness.RunAsync(minutes: 4);
-        Assert.Equal(1, harness.Laws.CreatedOf<V1Pod>());
+        Assert.Equal(1, harness.Invariants.CreatedOf<V1Pod>());
         Assert.Contains("restarted once", harness.Cluster!.Status.Message, StringComparison.Ordinal);
         await harness.RunAsync(minutes: 15);
-        Assert.Equal(2, harness.Laws.CreatedOf<V1Pod>());
+        Assert.Equal(2, harness.Invariants.CreatedOf<V1Pod>());
     }
 
     [Theory]
@@ -31,7 +31,7 @@ public sealed class StorageChangeTests
     public async Task A_lowered_size_is_applied_or_reported(bool isRefused, string expected)
     {
         using Harness harness = await GrowingAsync();
-        harness.Fate.Forbid = call => isRefused && call.What == "update V1PersistentVolumeClaim";
+        harness.CallFaultInjector.Forbid = call => isRefused && call.What == "update V1PersistentVolumeClaim";
 
         harness.Change(cluster => cluster.Spec.Storage.Size = "1Gi");
         await harness.RunAsync(minutes: 3);
@@ -60,7 +60,7 @@ public sealed class StorageChangeTests
     {
         using var harness = new Harness(1);
         harness.Change(cluster => cluster.Spec.Storage.StorageClassName = wrong);
-        harness.Kubelet.Troubles["demo-0"] = PodTrouble.Unschedulable;
+        harness.Kubelet.Troubles["demo-0"] = PodProblem.Unschedulable;
         await harness.RunAsync(minutes: 2);
 
         harness.Change(cluster => cluster.Spec.Storage.StorageClassName = right);
@@ -79,7 +79,7 @@ public sealed class StorageChangeTests
         var source = new EtcdSource { Endpoints = ["http://etcd-0.etcd:2379"], Finalize = true };
         harness.Change(cluster => cluster.Spec.Bootstrap = new BootstrapSpec { FromEtcd = source });
         harness.Change(cluster => cluster.Spec.Storage.StorageClassName = "typo");
-        harness.Kubelet.Troubles["demo-0"] = PodTrouble.Unschedulable;
+        harness.Kubelet.Troubles["demo-0"] = PodProblem.Unschedulable;
         await harness.RunAsync(minutes: 2);
 
         harness.Change(cluster => cluster.Spec.Storage.StorageClassName = "fast");

@@ -12,14 +12,14 @@ public sealed class StormTests
 
     [Theory]
     [Seeds(10)]
-    public async Task Every_change_is_finished_in_a_storm(int seed)
+    public async Task Every_change_completes_under_random_faults(int seed)
     {
         foreach (Scenario scenario in Scenario.All)
         {
             var random = new Random(seed);
             using Harness harness = await scenario.PrepareAsync(isCacheBehind: true);
             harness.Members.AreViewsLate = true;
-            harness.Fate.Strike = Blows.Storm(random, percent: random.Next(5, 25));
+            harness.CallFaultInjector.Strike = CallFaultStrategies.Storm(random, percent: random.Next(5, 25));
 
             scenario.Change(harness);
             bool isOver = false;
@@ -32,28 +32,28 @@ public sealed class StormTests
             Assert.True(isOver, $"{scenario}: {harness.Tell()}");
             Assert.Equal(
                 (scenario.Name, scenario.Adds, scenario.Removes),
-                (scenario.Name, harness.Fate.CountOf("add"), harness.Fate.CountOf("remove")));
+                (scenario.Name, harness.CallFaultInjector.CountOf("add"), harness.CallFaultInjector.CountOf("remove")));
         }
     }
 
     /// <summary>Changes the spec again before the previous change has finished.</summary>
     [Theory]
     [Seeds(20)]
-    public async Task Changes_of_mind_in_a_storm_end_in_what_was_said_last(int seed)
+    public async Task Spec_changes_under_random_faults_converge_to_the_last_spec(int seed)
     {
         var random = new Random(seed);
         using var harness = new Harness(random.Next(1, 4), isCacheBehind: true);
         harness.Members.AreViewsLate = true;
         for (int change = 0; change < 6; change++)
         {
-            harness.Fate.Strike = Blows.Storm(random, percent: random.Next(0, 25));
+            harness.CallFaultInjector.Strike = CallFaultStrategies.Storm(random, percent: random.Next(0, 25));
             int steps = random.Next(5, 120);
             for (int step = 0; step < steps; step++)
                 await StepAsync(harness, random);
             ChangeMind(harness, random, change);
         }
 
-        harness.Fate.Strike = null;
+        harness.CallFaultInjector.Strike = null;
         (harness.Cache.IsCut, harness.Cache.Lag) = (false, 0);
         await harness.SettleAsync();
 

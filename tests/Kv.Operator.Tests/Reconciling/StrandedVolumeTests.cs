@@ -14,7 +14,7 @@ public sealed class StrandedVolumeTests
     [InlineData("gone", true, "openebs.io/nodename")]
     [InlineData("there", false, "openebs.io/nodename")]
     [InlineData("gone", false, "topology.ebs.csi.aws.com/zone")]
-    public async Task A_volume_on_a_disk_of_a_node_is_lost_with_the_node(
+    public async Task A_local_volume_is_lost_with_its_node(
         string node, bool isReplaced, string key = "kubernetes.io/hostname")
     {
         using var harness = new Harness();
@@ -33,9 +33,9 @@ public sealed class StrandedVolumeTests
         }
 
         if (node == "unknown")
-            harness.Fate.Forbid = call => call.What == "list V1Node";
+            harness.CallFaultInjector.Forbid = call => call.What == "list V1Node";
         harness.Api.Change<V1PersistentVolumeClaim>("data-demo-1", claim => claim.Spec.VolumeName = "disk");
-        harness.Kubelet.Troubles["demo-1"] = PodTrouble.Unschedulable;
+        harness.Kubelet.Troubles["demo-1"] = PodProblem.Unschedulable;
         harness.Api.MarkDeleted<V1Pod>("demo-1");
 
         for (int step = 0; step < 100; step++)

@@ -12,7 +12,7 @@ public sealed class UpgradeTests
     private const string Next = "good:3.7.2";
 
     [Fact]
-    public async Task A_snapshot_is_found_right_before_the_first_member_gets_another_version()
+    public async Task A_snapshot_is_verified_before_the_first_member_is_upgraded()
     {
         using Harness harness = await SettledAsync();
         harness.Snapshots.Awaited = "There is no claim.";
@@ -36,7 +36,7 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public async Task One_that_failed_stops_the_upgrade_until_another_attempt_succeeds()
+    public async Task A_failed_snapshot_blocks_the_upgrade_until_a_retry_succeeds()
     {
         using Harness harness = await SettledAsync();
         harness.Snapshots.DoFail = true;
@@ -56,7 +56,7 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public async Task Turning_it_off_lets_an_upgrade_go_on_whose_snapshot_failed()
+    public async Task Disabling_the_snapshot_unblocks_an_upgrade_after_it_failed()
     {
         using Harness harness = await SettledAsync();
         harness.Snapshots.DoFail = true;
@@ -71,7 +71,7 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public async Task Going_back_from_a_version_that_does_not_come_up_waits_for_no_snapshot()
+    public async Task Rolling_back_a_failed_upgrade_needs_no_snapshot()
     {
         using Harness harness = await SettledAsync();
         string settled = harness.Cluster!.Status.Image!;
@@ -90,7 +90,7 @@ public sealed class UpgradeTests
     /// <summary>A rollback needs no snapshot here either. The only member serves with the old version until its pod
     /// exits, which must not count as success of the new one.</summary>
     [Fact]
-    public async Task A_cluster_of_one_goes_back_from_a_version_that_does_not_come_up()
+    public async Task A_single_member_cluster_rolls_back_a_failed_upgrade()
     {
         using var harness = new Harness(replicas: 1);
         harness.Change(cluster => cluster.Spec.Snapshots = Disasters.Nightly());
@@ -114,7 +114,7 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public async Task One_that_waits_at_a_wrong_place_is_made_anew_when_that_is_corrected()
+    public async Task A_pending_snapshot_is_recreated_when_its_destination_is_corrected()
     {
         using Harness harness = await SettledAsync();
         harness.Snapshots.Awaited = "There is no claim.";
@@ -132,7 +132,7 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public async Task Another_version_half_way_needs_no_other_snapshot_and_the_same_a_second_time_does()
+    public async Task A_retargeted_upgrade_reuses_its_snapshot_and_a_repeated_one_does_not()
     {
         using Harness harness = await SettledAsync();
         string settled = harness.Cluster!.Status.Image!;
@@ -153,7 +153,7 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public async Task A_snapshot_of_somebody_else_is_not_taken_for_ours()
+    public async Task A_foreign_snapshot_with_the_same_name_is_not_reused()
     {
         using Harness harness = await SettledAsync();
         harness.Api.Add(new V1KvSnapshot
@@ -170,7 +170,7 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public async Task Without_a_place_to_keep_it_none_is_taken_and_that_is_told()
+    public async Task Without_a_destination_the_snapshot_is_skipped_with_an_event()
     {
         using Harness harness = await SettledAsync(place: null);
 
@@ -183,7 +183,7 @@ public sealed class UpgradeTests
 
     /// <summary>A lost member is recreated with the old image, and other spec changes are applied.</summary>
     [Fact]
-    public async Task While_the_snapshot_is_awaited_all_else_goes_on_with_the_old_version()
+    public async Task Scaling_continues_on_the_old_version_while_the_snapshot_is_pending()
     {
         using Harness harness = await SettledAsync();
         harness.Snapshots.Awaited = "There is no claim.";
@@ -198,7 +198,7 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public async Task The_same_version_from_another_registry_needs_none()
+    public async Task The_same_version_from_another_registry_needs_no_snapshot()
     {
         using Harness harness = await SettledAsync();
         harness.Change(cluster => cluster.Spec.Image = Next);

@@ -28,7 +28,7 @@ public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<Api
     }
 
     [Fact]
-    public async Task A_write_must_not_overlook_another()
+    public async Task Stale_and_conflicting_writes_are_rejected()
     {
         string space = await StartAsync();
         JsonObject first = await Client.CreateAsync(Widgets.In(space), Widgets.Of("a"));
@@ -48,7 +48,7 @@ public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<Api
     }
 
     [Fact]
-    public async Task Generation_counts_wishes_and_a_write_without_change_is_none()
+    public async Task Generation_counts_spec_changes_and_no_op_writes_are_ignored()
     {
         string space = await StartAsync();
         JsonObject made = await Client.CreateAsync(Widgets.In(space), Widgets.Of("a"));
@@ -77,7 +77,7 @@ public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<Api
     [InlineData("""{"size":"1Ki"}""", "spec.size", "size must be above 1Mi")]
     [InlineData("""{"parts":[{"weight":1}]}""", "spec.parts[0].name", "Required value")]
     [InlineData("""{"parts":[{"name":"a"},{"name":"a"}]}""", "spec.parts[1]", "Duplicate value")]
-    public async Task A_wrong_field_is_named_with_what_would_be_right(string spec, string field, string message)
+    public async Task A_validation_error_names_the_field_and_the_rule(string spec, string field, string message)
     {
         string space = await StartAsync();
 
@@ -93,7 +93,7 @@ public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<Api
     }
 
     [Fact]
-    public async Task A_rule_that_compares_with_the_old_object_holds_for_changes_only()
+    public async Task A_transition_rule_applies_only_to_updates()
     {
         string space = await StartAsync();
         await Client.CreateAsync(Widgets.In(space), Widgets.Of("a", Parse("""{"colour":"red"}""")));
@@ -106,7 +106,7 @@ public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<Api
     }
 
     [Fact]
-    public async Task What_the_schema_does_not_know_is_dropped_or_refused()
+    public async Task Unknown_fields_are_pruned_or_rejected()
     {
         string space = await StartAsync();
         JsonObject spec = Parse("""{"unknown":1,"free":{"any":[1]},"labels":{"a":"b"},"parts":[{"name":"p","x":1}]}""");
@@ -138,7 +138,7 @@ public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<Api
     }
 
     [Fact]
-    public async Task Lists_come_in_pages_of_one_moment_and_by_selectors()
+    public async Task Lists_support_consistent_paging_and_selectors()
     {
         string space = await StartAsync();
         foreach (int number in Enumerable.Range(0, 7))
@@ -220,7 +220,7 @@ public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<Api
     }
 
     [Fact]
-    public async Task Who_has_no_rule_may_do_nothing_and_is_told_so()
+    public async Task A_request_without_an_RBAC_rule_is_forbidden()
     {
         string space = await StartAsync();
         string roles = $"/apis/rbac.authorization.k8s.io/v1/namespaces/{space}";

@@ -11,7 +11,7 @@ public sealed class ApplyTests(ApiServerFixture fixture) : IClassFixture<ApiServ
     private SandboxClient Client => fixture.Client;
 
     [Fact]
-    public async Task What_a_manager_says_no_more_goes_unless_another_says_it()
+    public async Task An_omitted_field_is_removed_unless_another_manager_owns_it()
     {
         string path = await StartAsync();
         await ApplyAsync(path, "first",
@@ -26,7 +26,7 @@ public sealed class ApplyTests(ApiServerFixture fixture) : IClassFixture<ApiServ
     }
 
     [Fact]
-    public async Task Another_value_for_what_another_manages_is_a_conflict_until_forced()
+    public async Task Changing_a_field_of_another_manager_conflicts_unless_forced()
     {
         string path = await StartAsync();
         await ApplyAsync(path, "first", """{"replicas":3}""");
@@ -113,7 +113,7 @@ public sealed class ApplyTests(ApiServerFixture fixture) : IClassFixture<ApiServ
     }
 
     [Fact]
-    public async Task An_object_that_is_applied_for_the_first_time_says_its_own_name()
+    public async Task An_object_created_by_apply_must_carry_its_name()
     {
         string path = await StartAsync();
         JsonObject nameless = Widgets.Of("a", []);

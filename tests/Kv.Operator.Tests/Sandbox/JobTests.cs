@@ -8,7 +8,7 @@ namespace Kv.Operator.Tests.Sandbox;
 public sealed class JobTests(SandboxFixture sandbox) : IClassFixture<SandboxFixture>
 {
     [Fact]
-    public async Task A_job_that_takes_longer_than_it_may_fails_and_its_pod_is_ended()
+    public async Task A_job_past_its_deadline_fails_and_its_pod_is_deleted()
     {
         string space = await sandbox.NamespaceAsync();
         await sandbox.CreateAsync(space, Job("slow", "exec sleep 1000", deadline: 2));
@@ -22,7 +22,7 @@ public sealed class JobTests(SandboxFixture sandbox) : IClassFixture<SandboxFixt
     }
 
     [Fact]
-    public async Task A_job_that_is_done_in_time_is_complete_though_its_time_comes_to_an_end()
+    public async Task A_job_that_finishes_before_its_deadline_is_complete()
     {
         string space = await sandbox.NamespaceAsync();
         await sandbox.CreateAsync(space, Job("quick", "exit 0", deadline: 60));

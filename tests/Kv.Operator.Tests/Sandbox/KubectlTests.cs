@@ -32,7 +32,7 @@ public sealed class KubectlTests(ApiServerFixture fixture) : IClassFixture<ApiSe
     }
 
     [Fact]
-    public async Task Apply_changes_by_either_side_and_says_what_is_wrong()
+    public async Task Client_and_server_side_apply_update_objects_and_report_errors()
     {
         string space = await StartAsync();
         string changed = Manifest.Replace("replicas: 3", "replicas: 5", StringComparison.Ordinal);

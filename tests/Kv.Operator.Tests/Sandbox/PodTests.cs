@@ -105,7 +105,7 @@ public sealed class PodTests(SandboxFixture sandbox) : IClassFixture<SandboxFixt
     }
 
     [Fact]
-    public async Task An_unknown_image_is_said_to_be_and_a_known_one_heals_the_pod()
+    public async Task An_unknown_image_is_reported_and_a_valid_one_starts_the_pod()
     {
         string space = await sandbox.NamespaceAsync();
         await sandbox.CreateAsync(space, Sleeper("lost", "image: nowhere:1"));
@@ -158,7 +158,7 @@ public sealed class PodTests(SandboxFixture sandbox) : IClassFixture<SandboxFixt
     }
 
     [Fact]
-    public async Task A_pod_that_is_deleted_has_its_time_to_end()
+    public async Task A_deleted_pod_gets_its_termination_grace_period()
     {
         string space = await sandbox.NamespaceAsync();
         await sandbox.CreateAsync(space,
@@ -206,7 +206,7 @@ public sealed class PodTests(SandboxFixture sandbox) : IClassFixture<SandboxFixt
     }
 
     [Fact]
-    public async Task Secrets_change_in_a_running_pod_all_files_at_once()
+    public async Task Mounted_Secrets_are_updated_atomically()
     {
         string space = await sandbox.NamespaceAsync();
         await sandbox.CreateAsync(space,

@@ -52,7 +52,7 @@ public sealed class SharedApiServer : IAsyncDisposable
     {
         string name = $"test-{Interlocked.Increment(ref _namespaces)}";
         await Client.MakeNamespaceAsync(name);
-        if (KubernetesPrograms.Folder is null)
+        if (UpstreamControlPlane.Folder is null)
             return name;
 
         // Pods are rejected until a controller has created the namespace's default service account.
@@ -97,9 +97,9 @@ public sealed class SharedApiServer : IAsyncDisposable
             (AdminToken, Identity.Administrator("admin")),
             (GuestToken, new Identity("guest", [Identity.Authenticated])),
         ];
-        if (KubernetesPrograms.Folder is { } programs)
+        if (UpstreamControlPlane.Folder is { } programs)
         {
-            _server = await KubernetesPrograms.StartAsync(
+            _server = await UpstreamControlPlane.StartAsync(
                 programs, _folder["kubernetes"], new SandboxNetwork(10, second), tokens, CancellationToken.None);
         }
         else

@@ -14,7 +14,7 @@ public sealed class WatchTests(ApiServerFixture fixture) : IClassFixture<ApiServ
     private SandboxClient Client => fixture.Client;
 
     [Fact]
-    public async Task A_watch_goes_on_where_a_list_ended()
+    public async Task A_watch_resumes_from_the_resource_version_of_a_list()
     {
         string space = await StartAsync();
         await Client.CreateAsync(Widgets.In(space), Widgets.Of("a"));
@@ -32,7 +32,7 @@ public sealed class WatchTests(ApiServerFixture fixture) : IClassFixture<ApiServ
     }
 
     [Fact]
-    public async Task An_object_that_ceases_to_fit_is_deleted_for_that_watcher()
+    public async Task An_object_that_stops_matching_the_selector_is_sent_as_deleted()
     {
         string space = await StartAsync();
         JsonObject widget = Widgets.Of("a");
@@ -56,7 +56,7 @@ public sealed class WatchTests(ApiServerFixture fixture) : IClassFixture<ApiServ
 
     [Fact]
     [Kubernetes(KubernetesAttribute.Sandbox)] // upstream chooses its own bookmark interval
-    public async Task Bookmarks_tell_how_far_the_store_is()
+    public async Task Bookmarks_carry_the_current_resource_version()
     {
         string space = await StartAsync();
         JsonObject other = await Client.CreateAsync($"/api/v1/namespaces/{space}/configmaps", Parse(
@@ -73,7 +73,7 @@ public sealed class WatchTests(ApiServerFixture fixture) : IClassFixture<ApiServ
 
     [Fact]
     [Kubernetes(KubernetesAttribute.Sandbox)] // since 1.34, pages come from a longer-lived cache
-    public async Task What_was_compacted_is_gone_for_watches_and_pages()
+    public async Task Compacted_versions_return_410_for_watches_and_paged_lists()
     {
         string space = await StartAsync();
         JsonObject made = await Client.CreateAsync(Widgets.In(space), Widgets.Of("a"));

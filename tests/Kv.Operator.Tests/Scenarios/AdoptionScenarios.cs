@@ -7,7 +7,7 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Adopts a real etcd cluster under client load.</summary>
 [Collection(ScenarioCollection.Name)]
-public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper output)
+public sealed class AdoptionScenarios(ScenarioFixture site, ITestOutputHelper output)
 {
     // An etcd leader returns this during a leadership transfer. The request was not proposed.
     private const string Dropped = "raft proposal dropped";
@@ -19,9 +19,9 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
 
     [Theory]
     [Seeds(1)]
-    public async Task A_cluster_of_old_etcds_with_promoted_learners_changes_hands_under_load(int seed)
+    public async Task An_old_etcd_cluster_with_promoted_learners_is_adopted_under_load(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
+        Assert.SkipWhen(ScenarioFixture.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
         site.Operator.Start();
         await using EtcdPods etcds = await EtcdPods.StartWithHistoryAsync(site);
         await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "heir", spec =>
@@ -35,16 +35,16 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
         });
         cluster.Others = etcds.Serving;
 
-        await ChangeHandsAsync(cluster, etcds, seed);
+        await AdoptUnderLoadAsync(cluster, etcds, seed);
     }
 
     /// <summary>Both sides need certificates from the etcd cluster's CA. Other certificates must be reported before any
     /// change is made.</summary>
     [Theory]
     [Seeds(1)]
-    public async Task A_cluster_of_etcds_that_speak_TLS_changes_hands_as_soon_as_both_sides_trust_each_other(int seed)
+    public async Task An_etcd_cluster_with_TLS_is_adopted_once_both_sides_trust_each_other(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
+        Assert.SkipWhen(ScenarioFixture.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
         site.Operator.Start();
         var trust = new EtcdTrust(site);
         var other = new EtcdTrust(site);
@@ -83,7 +83,7 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
         await UntilUntrustedAsync(cluster, notAs: first);
         await EtcdTrust.WriteAsync(site, source, trust.Client);
 
-        await ChangeHandsAsync(cluster, etcds, seed);
+        await AdoptUnderLoadAsync(cluster, etcds, seed);
         await PeerPort.MustRejectClientsAsync(cluster);
     }
 
@@ -105,7 +105,7 @@ public sealed class AdoptionScenarios(ScenarioSite site, ITestOutputHelper outpu
 
     /// <summary>Under load, the new members join and are promoted; then the etcd members are removed on request.
     /// </summary>
-    private async Task ChangeHandsAsync(ScenarioCluster cluster, EtcdPods etcds, int seed)
+    private async Task AdoptUnderLoadAsync(ScenarioCluster cluster, EtcdPods etcds, int seed)
     {
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
         long start = Stopwatch.GetTimestamp();

@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>A user enables authentication without giving the operator credentials, then follows the advice in the
 /// status.</summary>
-public sealed class AuthScenarios(ScenarioSite site) : IClassFixture<ScenarioSite>
+public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<ScenarioFixture>
 {
     private const string Password = "secret";
 
@@ -109,7 +109,7 @@ public sealed class AuthScenarios(ScenarioSite site) : IClassFixture<ScenarioSit
     [Fact]
     public async Task An_etcd_with_authentication_is_adopted_once_the_spec_names_a_root_user()
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
+        Assert.SkipWhen(ScenarioFixture.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
         site.Operator.Start();
         await using EtcdPods etcds = await EtcdPods.StartAsync(site, count: 3);
         await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "heir", spec =>

@@ -15,14 +15,14 @@ internal sealed class EtcdPods : IAsyncDisposable
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
     private readonly CancellationTokenSource _stop = new();
-    private readonly ScenarioSite _site;
+    private readonly ScenarioFixture _site;
     private readonly string _name;
     private readonly Informer<V1Pod> _pods;
     private readonly Task _following;
 
     private readonly EtcdTrust? _trust;
 
-    private EtcdPods(ScenarioSite site, string name, EtcdTrust? trust)
+    private EtcdPods(ScenarioFixture site, string name, EtcdTrust? trust)
     {
         _site = site;
         _name = name;
@@ -33,7 +33,7 @@ internal sealed class EtcdPods : IAsyncDisposable
     }
 
     /// <param name="trust">The CA for client and peer TLS; null for plain text.</param>
-    public static async Task<EtcdPods> StartAsync(ScenarioSite site, int count, EtcdTrust? trust = null)
+    public static async Task<EtcdPods> StartAsync(ScenarioFixture site, int count, EtcdTrust? trust = null)
     {
         RealEtcd.MustBeThere();
         var etcds = new EtcdPods(site, site.NextName("old"), trust);
@@ -52,7 +52,7 @@ internal sealed class EtcdPods : IAsyncDisposable
 
     /// <summary>Three members of an old etcd, two of which joined as learners. The log is compacted, so a new member
     /// receives a database file that still lists them as learners.</summary>
-    public static async Task<EtcdPods> StartWithHistoryAsync(ScenarioSite site)
+    public static async Task<EtcdPods> StartWithHistoryAsync(ScenarioFixture site)
     {
         const int MoreThanTheLogKeeps = 5500;
         RealEtcd.MustBeThere(RealEtcd.OldVersion);
@@ -153,7 +153,7 @@ internal sealed class EtcdPods : IAsyncDisposable
     {
         await trust.KeepAsync(_name, [.. NamesOfPods(), .. _pods.List().Select(pod => pod.Status.PodIP!)]);
         using var channels = new MemberChannels(TimeProvider.System);
-        var calls = new GrpcMemberCalls(channels, TimeProvider.System);
+        var calls = new GrpcMemberClient(channels, TimeProvider.System);
         long start = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(Look);
         foreach (MemberEndpoint member in Serving())

@@ -9,17 +9,17 @@ namespace Kv.Operator.Tests.Scenarios;
 /// <summary>The CA of an external etcd cluster. It issues the certificates of all its clients and members.</summary>
 internal sealed class EtcdTrust
 {
-    private readonly ScenarioSite _site;
+    private readonly ScenarioFixture _site;
     private readonly TestAuthority _authority = new("authority of the etcds");
 
-    public EtcdTrust(ScenarioSite site)
+    public EtcdTrust(ScenarioFixture site)
     {
         _site = site;
         Client = Issue("client", []);
     }
 
     /// <summary>The CA bundle and certificate for a client.</summary>
-    public MemberTrust Client { get; }
+    public TlsCredentials Client { get; }
 
     /// <summary>Creates or replaces a Secret with a server and client certificate for these hosts.</summary>
     public Task KeepAsync(string secretName, IReadOnlyList<string> hosts) =>
@@ -32,15 +32,15 @@ internal sealed class EtcdTrust
         return KeepAsync(secretName, [.. hosts, .. hosts.Select(host => $"{host}.cluster.local")]);
     }
 
-    public static async Task<MemberTrust> ReadAsync(ScenarioSite site, string secretName)
+    public static async Task<TlsCredentials> ReadAsync(ScenarioFixture site, string secretName)
     {
         V1Secret? secret = await site.Client.GetAsync<V1Secret>(secretName, site.Space);
         string Text(string key) => Encoding.UTF8.GetString(secret!.Data![key]);
-        return new MemberTrust(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
+        return new TlsCredentials(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
     }
 
     /// <summary>Writes a Secret with a certificate from any authority.</summary>
-    public static async Task WriteAsync(ScenarioSite site, string secretName, MemberTrust trust)
+    public static async Task WriteAsync(ScenarioFixture site, string secretName, TlsCredentials trust)
     {
         V1Secret? there = await site.Client.GetAsync<V1Secret>(secretName, site.Space);
         var secret = new V1Secret
@@ -67,13 +67,13 @@ internal sealed class EtcdTrust
 
     // Sandbox processes connect from 127.0.0.1 regardless of their listen address, and both etcd and kv-node check a
     // peer's source address against its certificate.
-    private MemberTrust Issue(string name, IReadOnlyList<string> hosts)
+    private TlsCredentials Issue(string name, IReadOnlyList<string> hosts)
     {
-        TestCertificate made = _authority.Issue(name, new CertificateWishes
+        TestCertificate made = _authority.Issue(name, new TestCertificateOptions
         {
             Hosts = hosts.Count == 0 ? [] : [.. hosts, "localhost"],
             Uses = [TestAuthority.ServerUse, TestAuthority.ClientUse],
         });
-        return new MemberTrust(_authority.Pem, made.ChainPem, made.KeyPem);
+        return new TlsCredentials(_authority.Pem, made.ChainPem, made.KeyPem);
     }
 }

@@ -10,9 +10,9 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests member and operator failures in a three-member cluster under client load.</summary>
 [Collection(ScenarioCollection.Name)]
-[TestCaseOrderer(typeof(ByLine))]
+[TestCaseOrderer(typeof(SourceOrderer))]
 [Kubernetes(KubernetesAttribute.Own)]
-public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output) : IAsyncDisposable
+public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper output) : IAsyncDisposable
 {
     private const string ProcessesOutOfReach = "The processes and volumes of this Kubernetes are out of reach.";
 
@@ -22,7 +22,7 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
 
     [Theory]
     [Seeds(1)]
-    public async Task An_operator_killed_half_way_through_scaling_out_goes_on_where_it_was(int seed)
+    public async Task An_operator_killed_while_scaling_out_resumes(int seed)
     {
         ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "trio", spec => spec.Replicas = 1);
         await cluster.UntilReadyAsync();
@@ -34,15 +34,15 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
         await cluster.UntilReadyAsync();
 
         output.WriteLine(await load.MustHoldAsync());
-        await site.GiveTrioAsync(cluster);
+        await site.ShareClusterAsync(cluster);
     }
 
     [Theory]
     [Seeds(1)]
     public async Task A_killed_follower_and_a_killed_leader_serve_again_within_ten_seconds(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, ProcessesOutOfReach);
-        ScenarioCluster cluster = await site.TrioAsync();
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, ProcessesOutOfReach);
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
 
         foreach (bool isLeader in new[] { false, true })
@@ -71,10 +71,10 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
     [Theory]
     [Seeds(1)]
     [Kubernetes(KubernetesAttribute.Real)]
-    public async Task A_member_whose_volume_is_emptied_never_starts_without_its_memory_and_is_replaced(int seed)
+    public async Task A_member_whose_volume_is_emptied_never_starts_empty_and_is_replaced(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, ProcessesOutOfReach);
-        ScenarioCluster cluster = await site.TrioAsync();
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, ProcessesOutOfReach);
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
         V1KvCluster found = await cluster.GetAsync();
         KvMemberStatus[] first = [.. Lines(found).OrderByDescending(line => line.Seed == true).Take(2)];
@@ -97,7 +97,7 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
     [Seeds(1)]
     public async Task A_member_whose_volume_is_deleted_is_replaced_by_a_voter_that_has_caught_up(int seed)
     {
-        ScenarioCluster cluster = await site.TrioAsync();
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
         long start = Stopwatch.GetTimestamp();
 
@@ -111,9 +111,9 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
 
     [Theory]
     [Seeds(1)]
-    public async Task An_operator_killed_half_way_through_a_replacement_goes_on_where_it_was(int seed)
+    public async Task An_operator_killed_during_a_replacement_resumes(int seed)
     {
-        ScenarioCluster cluster = await site.TrioAsync();
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
 
         string victim = await FindAsync(cluster, isLeader: true);
@@ -133,7 +133,7 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
     public async Task A_roll_under_five_hundred_puts_a_second_loses_none_and_pauses_writes_for_less_than_two_seconds(
         int seed)
     {
-        ScenarioCluster cluster = await site.TrioAsync();
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed, putsPerSecond: 500);
         long start = Stopwatch.GetTimestamp();
@@ -152,9 +152,9 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
 
     [Theory]
     [Seeds(1)]
-    public async Task An_operator_killed_half_way_through_a_roll_goes_on_where_it_was(int seed)
+    public async Task An_operator_killed_during_a_rolling_update_resumes(int seed)
     {
-        ScenarioCluster cluster = await site.TrioAsync();
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
 
@@ -169,9 +169,9 @@ public sealed class MemberScenarios(ScenarioSite site, ITestOutputHelper output)
 
     [Theory]
     [Seeds(1)]
-    public async Task An_image_that_is_not_there_stops_the_roll_which_says_so_and_heals_when_it_is_taken_back(int seed)
+    public async Task A_missing_image_is_reported_and_blocks_the_rollout_until_reverted(int seed)
     {
-        ScenarioCluster cluster = await site.TrioAsync();
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
 

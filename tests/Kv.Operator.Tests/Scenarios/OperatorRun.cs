@@ -38,7 +38,8 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
                 "--kubeconfig", kubeconfig, "--namespaces", space, "--leader-elect", "false", "--log-format", "text",
                 "--health-address", $"{address}:{StoreNode.FreePort(address)}",
                 "--metrics-address", $"{address}:{StoreNode.FreePort(address)}",
-                "--member-address", ScenarioSite.IsForeign ? "0.0.0.0" : "$(POD_IP)", // sandbox pods share one network
+                // sandbox pods share one network
+                "--member-address", ScenarioFixture.IsForeign ? "0.0.0.0" : "$(POD_IP)",
                 .. flags,
             ])
         {

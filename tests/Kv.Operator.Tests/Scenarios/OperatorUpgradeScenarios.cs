@@ -14,7 +14,7 @@ namespace Kv.Operator.Tests.Scenarios;
 /// <summary>The operator takes over clusters whose peer ports accept the certificates of clients.</summary>
 [Collection(ScenarioCollection.Name)]
 [Kubernetes(KubernetesAttribute.Real)]
-public sealed class OperatorUpgradeScenarios(ScenarioSite site, ITestOutputHelper output) : IAsyncDisposable
+public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHelper output) : IAsyncDisposable
 {
     private const string Required = "requireClientCertificate: true";
     private const string Managed = "issuer: CertManager, issuerRef: { name: ours }";
@@ -40,7 +40,7 @@ public sealed class OperatorUpgradeScenarios(ScenarioSite site, ITestOutputHelpe
     [Seeds(1)]
     public async Task The_peer_ports_close_while_clients_keep_writing(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, "The test stands in for cert-manager.");
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "The test stands in for cert-manager.");
         await site.Operator.KillAsync();
         site.Operator.Start(Earlier);
         await CreateAsync(Earlier is null ? Issuers : [.. Issuers, .. OtherKinds]);

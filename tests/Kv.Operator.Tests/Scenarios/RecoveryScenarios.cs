@@ -15,22 +15,22 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests restoring from snapshots and recovering from a surviving member.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
-[TestCaseOrderer(typeof(ByLine))]
-public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper output) : IClassFixture<ScenarioSite>
+[TestCaseOrderer(typeof(SourceOrderer))]
+public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper output) : IClassFixture<ScenarioFixture>
 {
     private const string OutOfReach = "The volumes of this Kubernetes are out of reach.";
     private const long Bump = 1_000_000_000;
     private const int Keys = 200;
 
-    private static readonly TimeSpan ToldWithin = TimeSpan.FromSeconds(ScenarioSite.IsForeign ? 90 : 30);
-    private static readonly TimeSpan LossToldWithin = TimeSpan.FromSeconds(ScenarioSite.IsForeign ? 150 : 60);
+    private static readonly TimeSpan ToldWithin = TimeSpan.FromSeconds(ScenarioFixture.IsForeign ? 90 : 30);
+    private static readonly TimeSpan LossToldWithin = TimeSpan.FromSeconds(ScenarioFixture.IsForeign ? 150 : 60);
     private static readonly TimeSpan Observed = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
 
     [Fact]
-    public async Task A_snapshot_taken_over_the_network_becomes_a_cluster_of_three_with_the_same_keys_and_no_way_back()
+    public async Task A_snapshot_restores_to_three_members_with_the_same_keys_and_a_bumped_revision()
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, OutOfReach);
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);
         site.Operator.Start();
         await using ScenarioCluster source = await ScenarioCluster.CreateAsync(site, "source", spec =>
             spec.Replicas = 1);
@@ -43,7 +43,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         await using ScenarioCluster copy = await BeginAsync(claim, "source/of a day.db", replicas: 3);
 
         // The missing file is reported, and the restore succeeds once it exists.
-        await UntilToldAsync(copy, "RestoreFailed", "Could not find");
+        await UntilReportedAsync(copy, "RestoreFailed", "Could not find");
         await WriteAsync(claim, "source/of a day.db", snapshot);
         long start = Stopwatch.GetTimestamp();
         await copy.UntilReadyAsync();
@@ -61,7 +61,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
     [Fact]
     public async Task A_snapshot_of_a_real_etcd_becomes_a_cluster_and_a_damaged_one_does_not()
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, OutOfReach);
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);
         site.Operator.Start();
         using TempDirectory fixture = Fixture.Decompress("3.5.30-snapshot.db");
         byte[] snapshot = await File.ReadAllBytesAsync(fixture["3.5.30-snapshot.db"]);
@@ -70,9 +70,9 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
 
         string claim = await site.NewClaimAsync("etcd");
         await using ScenarioCluster copy = await BeginAsync(claim, "saved.db", replicas: 1);
-        await UntilToldAsync(copy, "RestoreFailed", "saved.db");
+        await UntilReportedAsync(copy, "RestoreFailed", "saved.db");
         await WriteAsync(claim, "saved.db", damaged);
-        await UntilToldAsync(copy, "RestoreFailed", "expected sha256 ");
+        await UntilReportedAsync(copy, "RestoreFailed", "expected sha256 ");
         await WriteAsync(claim, "saved.db", snapshot);
         await copy.UntilReadyAsync();
 
@@ -90,9 +90,9 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
     }
 
     [Fact]
-    public async Task A_quorum_that_is_lost_for_good_is_told_left_alone_and_recovered_when_a_person_says_so()
+    public async Task A_permanent_quorum_loss_is_reported_and_recovered_only_on_request()
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, OutOfReach);
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);
         site.Operator.Start();
         await using ScenarioCluster cluster = await FilledAsync("lost", replicas: 3);
         V1KvCluster before = await cluster.GetAsync();
@@ -112,7 +112,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         await MustStayAsync(cluster, lost, survivor);
 
         await cluster.AnnotateAsync(Names.Recover, $"survivor={survivor}");
-        await UntilToldAsync(cluster, "RecoveryRefused", $"add confirm={before.Uid()}");
+        await UntilReportedAsync(cluster, "RecoveryRefused", $"add confirm={before.Uid()}");
         start = Stopwatch.GetTimestamp();
         await cluster.AnnotateAsync(Names.Recover, $"survivor={survivor},confirm={before.Uid()}");
         await cluster.UntilAsync("begin", found => found.Status.Recovery is not null);
@@ -135,9 +135,9 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
     }
 
     [Fact]
-    public async Task A_cluster_of_which_no_volume_is_left_begins_again_in_place_with_a_snapshot()
+    public async Task A_cluster_that_lost_all_volumes_is_restored_in_place_from_a_snapshot()
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, OutOfReach);
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);
         site.Operator.Start();
         await using ScenarioCluster cluster = await FilledAsync("gone", replicas: 1);
         V1KvCluster before = await cluster.GetAsync();
@@ -153,9 +153,9 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         await WriteAsync(claim, taken.Status.Location!, await File.ReadAllBytesAsync(other["3.5.30-snapshot.db"]));
 
         await LoseAsync(cluster, survivor: "");
-        await UntilToldAsync(cluster, "DataLost", "cluster from a snapshot");
+        await UntilReportedAsync(cluster, "DataLost", "cluster from a snapshot");
         await cluster.AnnotateAsync(Names.Recover, $"snapshot={taken.Name()},confirm={before.Uid()}");
-        await UntilToldAsync(
+        await UntilReportedAsync(
             cluster, "RestoreFailed", "its sha256 is ", ScenarioCluster.Patience);
         await WriteAsync(claim, taken.Status.Location!, snapshot);
         V1KvCluster after = await cluster.UntilAsync(
@@ -229,7 +229,7 @@ public sealed class RecoveryScenarios(ScenarioSite site, ITestOutputHelper outpu
         Assert.Null(claim!.GetLabel(Names.Retained));
     }
 
-    private static Task<V1KvCluster> UntilToldAsync(
+    private static Task<V1KvCluster> UntilReportedAsync(
         ScenarioCluster cluster, string reason, string text, TimeSpan? within = null) =>
         cluster.UntilAsync(
             $"say {reason} and {text}",

@@ -14,14 +14,14 @@ public sealed class ResumeScenarios : RealNodeTest
     public async Task A_cluster_that_is_deleted_and_applied_again_serves_its_data_to_clients_with_old_certificates()
     {
         var key = ByteString.CopyFromUtf8("kept");
-        MemberTrust trust;
+        TlsCredentials trust;
         string? id;
         await using (ScenarioCluster first = await ApplyAsync(VolumeRetention.Retain))
         {
             id = (await first.UntilAsync("be ready", ScenarioCluster.IsReady)).Status.ClusterId;
             V1Secret? secret = await Site.Client.GetAsync<V1Secret>("again-user-tls", Site.Space);
             string Text(string name) => Encoding.UTF8.GetString(secret!.Data![name]);
-            first.Trust = trust = new MemberTrust(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
+            first.Trust = trust = new TlsCredentials(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
             await first.AskAsync(
                 member => new KV.KVClient(member).PutAsync(new PutRequest { Key = key, Value = key }),
                 ScenarioCluster.Patience);

@@ -5,7 +5,7 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Scales a cluster up and down under client load.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
-public sealed class ScaleScenarios(ScenarioSite site, ITestOutputHelper output) : IClassFixture<ScenarioSite>
+public sealed class ScaleScenarios(ScenarioFixture site, ITestOutputHelper output) : IClassFixture<ScenarioFixture>
 {
     [Theory]
     [Seeds(1)]

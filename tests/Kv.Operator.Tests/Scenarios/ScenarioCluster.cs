@@ -18,13 +18,13 @@ internal sealed class ScenarioCluster : IAsyncDisposable
 {
     private const int Stop = 19;
 
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(ScenarioSite.IsForeign ? 200 : 50);
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(ScenarioFixture.IsForeign ? 200 : 50);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Informer<V1Pod> _pods;
     private readonly Task _following;
 
-    private ScenarioCluster(ScenarioSite site, string name)
+    private ScenarioCluster(ScenarioFixture site, string name)
     {
         Site = site;
         Name = name;
@@ -35,13 +35,13 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         };
         _pods = new Informer<V1Pod>(site.Client, options, site.Metrics, NullLogger.Instance);
         _following = _pods.RunAsync(_stop.Token);
-        Guard = new MembershipGuard(this);
+        Guard = new MembershipMonitor(this);
     }
 
     /// <summary>The timeout for steps whose duration is not under test.</summary>
-    public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(ScenarioSite.IsForeign ? 180 : 90);
+    public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(ScenarioFixture.IsForeign ? 180 : 90);
 
-    public ScenarioSite Site { get; }
+    public ScenarioFixture Site { get; }
 
     public string Name { get; }
 
@@ -49,10 +49,10 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     public MemberChannels Channels { get; } = new(TimeProvider.System);
 
     /// <summary>Checks membership invariants for the cluster's whole lifetime.</summary>
-    public MembershipGuard Guard { get; }
+    public MembershipMonitor Guard { get; }
 
     /// <summary>The clients' TLS settings; null without TLS.</summary>
-    public MemberTrust? Trust { get; set; }
+    public TlsCredentials? Trust { get; set; }
 
     /// <summary>External etcd members that also serve clients.</summary>
     public Func<IReadOnlyList<MemberEndpoint>> Others { get; set; } = () => [];
@@ -60,12 +60,12 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     public IReadOnlyList<V1Pod> Pods => _pods.List();
 
     /// <summary>Creates a KvCluster without waiting for it to be ready.</summary>
-    public static Task<ScenarioCluster> CreateAsync(ScenarioSite site, string word, Action<KvClusterSpec> change) =>
+    public static Task<ScenarioCluster> CreateAsync(ScenarioFixture site, string word, Action<KvClusterSpec> change) =>
         CreateNamedAsync(site, site.NextName(word), change);
 
     /// <summary>Creates a KvCluster with a name chosen by the caller.</summary>
     public static async Task<ScenarioCluster> CreateNamedAsync(
-        ScenarioSite site, string name, Action<KvClusterSpec> change)
+        ScenarioFixture site, string name, Action<KvClusterSpec> change)
     {
         var wanted = new V1KvCluster
         {
@@ -138,7 +138,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     public async Task<V1KvCluster> UntilReadyAsync(TimeSpan? within = null)
     {
         V1KvCluster ready = await UntilAsync("be ready", IsReady, within);
-        IReadOnlyList<MemberLine> members = await Guard.ListAsync();
+        IReadOnlyList<MemberListItem> members = await Guard.ListAsync();
         Assert.True(
             members.Count == ready.Spec.Replicas && members.All(member => !member.IsLearner),
             $"Wanted are {ready.Spec.Replicas} voters, there are {string.Join(", ", members)}.");

@@ -13,8 +13,8 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Snapshots are taken while clients write and read.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
-public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper output)
-    : IClassFixture<ScenarioSite>, IAsyncDisposable
+public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper output)
+    : IClassFixture<ScenarioFixture>, IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
     private static readonly ByteString Key = ByteString.CopyFromUtf8("kept in S3");
@@ -24,8 +24,8 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
     [Seeds(1)]
     public async Task A_snapshot_to_a_claim_under_load_is_verified_and_real_tools_accept_it(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, "The volumes of this Kubernetes are out of reach.");
-        ScenarioCluster cluster = await site.TrioAsync();
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "The volumes of this Kubernetes are out of reach.");
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
         await load.MoreAsync(100, TimeSpan.FromSeconds(20));
         string claim = await site.NewClaimAsync("backups");
@@ -50,12 +50,12 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
     /// <summary>Restores by KvSnapshot name, and by S3 location for the case that the object was lost in a disaster.
     /// </summary>
     [Fact]
-    public async Task A_snapshot_in_S3_begins_other_clusters_by_its_name_and_by_its_place()
+    public async Task An_S3_snapshot_bootstraps_clusters_by_name_and_by_location()
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, "The store is out of reach for this Kubernetes.");
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "The store is out of reach for this Kubernetes.");
         using S3rver store = await S3rver.StartAsync(refusals: 1, RealCluster.Gateway ?? "127.0.0.1");
         S3Destination place = await PlaceAsync(store);
-        ScenarioCluster cluster = await site.TrioAsync();
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         await cluster.AskAsync(
             invoker => new KV.KVClient(invoker).PutAsync(new PutRequest { Key = Key, Value = Key }), Patience);
 
@@ -88,7 +88,7 @@ public sealed class SnapshotScenarios(ScenarioSite site, ITestOutputHelper outpu
     [Fact]
     public async Task A_snapshot_to_the_volume_of_a_member_is_refused()
     {
-        ScenarioCluster cluster = await site.TrioAsync();
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         string member = cluster.Pods[0].Name();
 
         await CreateAsync(

@@ -7,8 +7,8 @@ using Kv.Operator.Api;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests databases that reach their quota.</summary>
-[Collection(PatientCollection.Name)]
-public sealed class SpaceScenarios(ScenarioSite site, ITestOutputHelper output)
+[Collection(UntimedScenarioCollection.Name)]
+public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper output)
 {
     private const int ValueBytes = 128 * 1024;
     private const int PutsMax = 2000;
@@ -19,7 +19,7 @@ public sealed class SpaceScenarios(ScenarioSite site, ITestOutputHelper output)
     /// <summary>First fills the database with history, which compaction frees, and then with live data, which it
     /// cannot.</summary>
     [Fact]
-    public async Task A_store_full_of_history_is_emptied_and_one_full_of_live_data_wants_a_larger_quota()
+    public async Task A_store_full_of_history_is_compacted_and_live_data_needs_a_larger_quota()
     {
         site.Operator.Start();
         await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "small", spec =>

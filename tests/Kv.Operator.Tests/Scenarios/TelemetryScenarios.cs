@@ -6,15 +6,15 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests the telemetry that members export when the spec enables it.</summary>
-[Collection(PatientCollection.Name)]
-public sealed class TelemetryScenarios(ScenarioSite site)
+[Collection(UntimedScenarioCollection.Name)]
+public sealed class TelemetryScenarios(ScenarioFixture site)
 {
     [Fact]
-    public async Task Members_restart_one_by_one_to_export_and_say_whose_they_are()
+    public async Task Enabling_telemetry_rolls_the_members_and_sets_resource_attributes()
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, "The collector is out of reach for the pods of this Kubernetes.");
+        Assert.SkipWhen(ScenarioFixture.IsForeign, "The collector is out of reach for the pods of this Kubernetes.");
         await using var collector = OtlpCollector.Start();
-        ScenarioCluster cluster = await site.TrioAsync();
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
         string secret = site.NextName("collector");
         await site.Client.CreateAsync(new V1Secret

@@ -10,13 +10,13 @@ namespace Kv.Operator.Tests.Scenarios;
 /// <summary>Tests client and peer TLS with operator-issued certificates.</summary>
 [Collection(ScenarioCollection.Name)] // alone, because no request may time out
 [Kubernetes(KubernetesAttribute.Real)]
-public sealed class TrustScenarios(ScenarioSite site, ITestOutputHelper output)
+public sealed class TrustScenarios(ScenarioFixture site, ITestOutputHelper output)
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
 
     [Theory]
     [Seeds(1)]
-    public async Task A_new_authority_of_certificates_costs_no_request_and_no_restart(int seed)
+    public async Task CA_rotation_causes_no_failed_request_and_no_restart(int seed)
     {
         site.Operator.Start();
         await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "trust", spec =>
@@ -59,7 +59,7 @@ public sealed class TrustScenarios(ScenarioSite site, ITestOutputHelper output)
             if (secret?.Data is { } data)
             {
                 string Text(string key) => Encoding.UTF8.GetString(data[key]);
-                cluster.Trust = new MemberTrust(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
+                cluster.Trust = new TlsCredentials(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
             }
 
             await timer.WaitForNextTickAsync(CancellationToken.None);

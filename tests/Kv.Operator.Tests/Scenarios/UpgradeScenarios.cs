@@ -10,8 +10,8 @@ namespace Kv.Operator.Tests.Scenarios;
 /// <summary>Changes the members' version under client load.</summary>
 [Collection(ScenarioCollection.Name)]
 [Kubernetes(KubernetesAttribute.Real)]
-[TestCaseOrderer(typeof(ByLine))]
-public sealed class UpgradeScenarios(ScenarioSite site, ITestOutputHelper output) : IAsyncDisposable
+[TestCaseOrderer(typeof(SourceOrderer))]
+public sealed class UpgradeScenarios(ScenarioFixture site, ITestOutputHelper output) : IAsyncDisposable
 {
     private const string NoOtherBuilds = "This Kubernetes has no other images of the node.";
 
@@ -23,8 +23,8 @@ public sealed class UpgradeScenarios(ScenarioSite site, ITestOutputHelper output
     public async Task An_upgrade_under_five_hundred_puts_a_second_loses_none_and_pauses_for_less_than_two_seconds(
         int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, NoOtherBuilds);
-        ScenarioCluster cluster = await site.TrioAsync();
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, NoOtherBuilds);
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         string before = (await cluster.GetAsync()).Status.Version!;
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed, putsPerSecond: 500);
         long start = Stopwatch.GetTimestamp();
@@ -52,10 +52,10 @@ public sealed class UpgradeScenarios(ScenarioSite site, ITestOutputHelper output
 
     [Theory]
     [Seeds(1)]
-    public async Task A_version_that_crashes_stops_after_one_member_and_setting_the_old_one_back_heals(int seed)
+    public async Task A_crashing_version_stops_the_upgrade_at_one_member_until_reverted(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsOutOfReach, NoOtherBuilds);
-        ScenarioCluster cluster = await site.TrioAsync();
+        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, NoOtherBuilds);
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         string version = (await cluster.GetAsync()).Status.Version!;
         HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
@@ -76,9 +76,9 @@ public sealed class UpgradeScenarios(ScenarioSite site, ITestOutputHelper output
     }
 
     [Fact]
-    public async Task A_version_that_is_no_step_is_refused_and_restarts_nobody()
+    public async Task An_unsupported_version_change_is_rejected_without_restarts()
     {
-        ScenarioCluster cluster = await site.TrioAsync();
+        ScenarioCluster cluster = await site.SharedClusterAsync();
         HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
 
         await cluster.ChangeAsync(Version("3.9.0"));

@@ -10,7 +10,7 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Follows "Move back to etcd" in docs/migrate.md, with the real etcd and etcdctl.</summary>
 [Collection(ScenarioCollection.Name)]
-public sealed class WayBackScenarios(ScenarioSite site, ITestOutputHelper output)
+public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper output)
 {
     private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(30);
 
@@ -21,7 +21,7 @@ public sealed class WayBackScenarios(ScenarioSite site, ITestOutputHelper output
     [Seeds(1)]
     public async Task A_cluster_moves_back_to_etcd_under_load_and_loses_no_write(int seed)
     {
-        Assert.SkipWhen(ScenarioSite.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
+        Assert.SkipWhen(ScenarioFixture.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");
         RealEtcd.MustBeThere();
         site.Operator.Start();
         string name = site.NextName("ex");

@@ -19,11 +19,11 @@ public sealed class CronScheduleTests
     [InlineData("0 6 * * 7", "2026-01-01T00:00:00Z", "2026-01-04T06:00:00Z")]
     [InlineData("0 6 * * 5-7", "2026-01-04T05:00:00Z", "2026-01-04T06:00:00Z")]
     [InlineData("0 0 1 jan,Jul *", "2026-01-02T00:00:00Z", "2026-07-01T00:00:00Z")]
-    public void The_next_time_is_the_first_that_all_fields_name(string text, string after, string next) =>
+    public void The_next_run_is_the_first_time_matching_all_fields(string text, string after, string next) =>
         Assert.Equal(Time(next), CronSchedule.Parse(text).Next(Time(after)));
 
     [Fact]
-    public void Of_two_days_that_are_both_restricted_either_is_enough()
+    public void Restricted_day_of_month_and_day_of_week_match_either()
     {
         var cron = CronSchedule.Parse("0 0 13 * 5");
 
@@ -40,7 +40,7 @@ public sealed class CronScheduleTests
     [InlineData("0 * * * *", "2026-03-29T00:00:00Z", "2026-03-29T01:00:00Z", "2026-03-29T02:00:00Z")]
     [InlineData("0 * * * *", "2026-10-25T00:00:00Z", "2026-10-25T01:00:00Z", "2026-10-25T02:00:00Z")]
     [InlineData("*/30 2 * * *", "2026-10-25T00:00:00Z", "2026-10-25T00:30:00Z", "2026-10-25T01:00:00Z")]
-    public void Where_clocks_change_no_run_is_lost_and_none_is_done_twice(
+    public void Daylight_saving_changes_neither_skip_nor_repeat_a_run(
         string text, string after, string first, string second) => Assert.Equal(
             [Time(first), Time(second)], Times(CronSchedule.Parse(text, "Europe/Berlin"), after, 2));
 
@@ -80,7 +80,7 @@ public sealed class CronScheduleTests
     }
 
     [Fact]
-    public void Of_missed_times_the_last_is_found()
+    public void The_latest_missed_run_is_found()
     {
         Assert.Equal(Time("2026-06-01T11:59:00Z"), CronSchedule.Parse("* * * * *").LastWithin(
             Time("2020-01-01T00:00:00Z"), Time("2026-06-01T11:59:30Z")));
@@ -111,11 +111,11 @@ public sealed class CronScheduleTests
     [InlineData("99999999999 3 * * *", "is not a valid minute")]
     [InlineData("0 0 31 2 *", "never runs")]
     [InlineData("0 0 30 2,2 *", "never runs")]
-    public void What_is_no_schedule_is_told_in_words(string text, string said) => Assert.Contains(
+    public void An_invalid_schedule_gets_a_readable_error(string text, string said) => Assert.Contains(
         said, Assert.Throws<FormatException>(() => CronSchedule.Parse(text)).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void A_time_zone_that_is_not_known_is_told() => Assert.Contains(
+    public void An_unknown_time_zone_is_reported() => Assert.Contains(
         "'Europe/Atlantis' is not a known time zone",
         Assert.Throws<FormatException>(() => CronSchedule.Parse("0 3 * * *", "Europe/Atlantis")).Message,
         StringComparison.Ordinal);
@@ -131,8 +131,8 @@ public sealed class CronScheduleTests
     [InlineData("1y", null)]
     [InlineData("1.5h", null)]
     [InlineData(null, null)]
-    public void Spans_are_read_as_people_write_them(string? text, int? minutes) =>
-        Assert.Equal(minutes is { } given ? TimeSpan.FromMinutes(given) : null, SpanText.Parse(text));
+    public void Human_readable_durations_are_parsed(string? text, int? minutes) =>
+        Assert.Equal(minutes is { } given ? TimeSpan.FromMinutes(given) : null, DurationText.Parse(text));
 
     private static IEnumerable<DateTimeOffset> Times(CronSchedule cron, string after, int count)
     {

@@ -73,7 +73,7 @@ public sealed class DestinationTests : IDisposable
         await TakeAsync("s3: { bucket: bucket, prefix: a%20b }");
         _world.Api.Change<V1KvSnapshot>("one", snapshot => snapshot.Status.Location = Recorded);
 
-        Assert.Equal(Recorded, SnapshotSite.Of(_world.Only).Url);
+        Assert.Equal(Recorded, SnapshotStorage.Of(_world.Only).Url);
     }
 
     public void Dispose() => _world.Dispose();

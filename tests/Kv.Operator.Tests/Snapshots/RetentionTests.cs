@@ -12,7 +12,7 @@ public sealed class RetentionTests
 
     [Theory]
     [Seeds(300)]
-    public void What_a_rule_wants_stays_and_above_all_the_newest_good_one(int seed)
+    public void Retention_keeps_matching_snapshots_and_always_the_newest_good_one(int seed)
     {
         var random = new Random(seed);
         V1KvSnapshot[] all = [.. Enumerable.Range(0, random.Next(30)).Select(index => Any(random, index))];
@@ -33,7 +33,7 @@ public sealed class RetentionTests
         Assert.DoesNotContain(good.FirstOrDefault(), expired);
         Assert.All(good.Take(rules.KeepLast ?? 1), each => Assert.DoesNotContain(each, expired));
         Assert.DoesNotContain(expired, each => !SnapshotReport.IsOver(each) || each.DeletionTimestamp() is not null);
-        if (SpanText.Parse(rules.KeepFor) is { } span)
+        if (DurationText.Parse(rules.KeepFor) is { } span)
         {
             Assert.DoesNotContain(
                 expired, each => SnapshotReport.IsGood(each) && each.Status.CompletedAt >= (Now - span).UtcDateTime);
@@ -42,7 +42,7 @@ public sealed class RetentionTests
         // Snapshots that no rule keeps must expire.
         if (rules is not { KeepLast: null, KeepFor: null })
         {
-            DateTime oldest = (Now - (SpanText.Parse(rules.KeepFor) ?? TimeSpan.Zero)).UtcDateTime;
+            DateTime oldest = (Now - (DurationText.Parse(rules.KeepFor) ?? TimeSpan.Zero)).UtcDateTime;
             Assert.All(
                 good.Skip(rules.KeepLast ?? 1).Where(each => each.Status.CompletedAt < oldest),
                 each => Assert.Contains(each, expired));
@@ -50,7 +50,7 @@ public sealed class RetentionTests
     }
 
     [Fact]
-    public void Without_rules_good_ones_stay_for_ever_and_the_last_three_that_failed()
+    public void By_default_all_good_snapshots_and_the_last_three_failed_are_kept()
     {
         V1KvSnapshot[] all =
             [.. Enumerable.Range(0, 12).Select(index => Made(index, index % 2 == 0 ? "Done" : "Failed", index))];

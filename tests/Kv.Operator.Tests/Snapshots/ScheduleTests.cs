@@ -28,7 +28,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public async Task The_first_may_be_taken_at_once()
+    public async Task Immediate_takes_the_first_snapshot_at_once()
     {
         using SnapshotHarness world = Hourly(spec => spec.Immediate = true);
 
@@ -38,7 +38,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public async Task Of_many_runs_that_were_missed_one_is_made_good()
+    public async Task Many_missed_runs_produce_one_snapshot()
     {
         using SnapshotHarness world = Hourly();
         await world.StepAsync();
@@ -51,7 +51,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public async Task There_is_one_at_a_time()
+    public async Task Only_one_scheduled_snapshot_runs_at_a_time()
     {
         using SnapshotHarness world = Hourly(spec =>
         {
@@ -67,7 +67,7 @@ public sealed class ScheduleTests
 
     /// <summary>A snapshot's destination is immutable, but the schedule's can change.</summary>
     [Fact]
-    public async Task One_that_waits_at_a_wrong_place_is_made_anew_when_that_is_corrected()
+    public async Task A_pending_snapshot_is_recreated_when_its_destination_is_corrected()
     {
         using SnapshotHarness world = Hourly(spec =>
         {
@@ -88,7 +88,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public async Task One_for_which_something_is_missing_fails_in_the_end_and_the_next_is_begun()
+    public async Task A_blocked_snapshot_eventually_fails_and_the_next_one_starts()
     {
         using SnapshotHarness world = Hourly(spec => spec.Destination = SnapshotHarness.ToS3());
         await HoursAsync(world, 3);
@@ -104,7 +104,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public async Task When_no_good_one_is_left_there_is_no_backup()
+    public async Task BackupReady_is_false_when_no_good_snapshot_remains()
     {
         using SnapshotHarness world = Hourly();
         await HoursAsync(world, 1);
@@ -124,7 +124,7 @@ public sealed class ScheduleTests
     [InlineData("by name")]
     [InlineData("by place")]
     [InlineData("recovery")]
-    public async Task What_another_cluster_begins_with_stays_until_that_has_formed(string how)
+    public async Task A_bootstrap_snapshot_is_kept_until_its_new_cluster_has_formed(string how)
     {
         using SnapshotHarness world = Hourly(spec => spec.Retention = new SnapshotRetention { KeepLast = 2 });
         await HoursAsync(world, 2);
@@ -147,7 +147,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public async Task What_is_suspended_waits_and_goes_on_with_one()
+    public async Task A_suspended_schedule_resumes_with_one_snapshot()
     {
         using SnapshotHarness world = Hourly(spec => spec.Suspend = true);
         await HoursAsync(world, 4);
@@ -161,7 +161,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public async Task Those_that_are_kept_no_longer_go_from_the_place_as_well()
+    public async Task Expired_snapshots_are_also_deleted_from_storage()
     {
         using SnapshotHarness world = Hourly(spec => spec.Retention = new SnapshotRetention { KeepLast = 2 });
 
@@ -173,7 +173,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public async Task When_snapshots_fail_the_last_good_one_stays_and_it_is_told()
+    public async Task Failing_snapshots_are_reported_and_the_last_good_one_is_kept()
     {
         using SnapshotHarness world =
             Hourly(spec => spec.Retention = new SnapshotRetention { KeepFor = "1h" });
@@ -190,7 +190,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public async Task A_schedule_that_is_none_is_told_and_deletes_nothing()
+    public async Task An_invalid_schedule_is_reported_and_deletes_nothing()
     {
         using SnapshotHarness world = Hourly(spec => spec.Retention = new SnapshotRetention { KeepLast = 1 });
         await HoursAsync(world, 1);
@@ -203,7 +203,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public async Task Without_a_schedule_nothing_is_left_of_it_but_the_snapshots()
+    public async Task Removing_the_schedule_clears_its_status_and_keeps_the_snapshots()
     {
         using SnapshotHarness world = Hourly();
         await HoursAsync(world, 2);
@@ -217,16 +217,16 @@ public sealed class ScheduleTests
     }
 
     [Theory]
-    [InlineData(Blow.DiesBefore)]
-    [InlineData(Blow.DiesAfter)]
-    [InlineData(Blow.LostAfter)]
-    [InlineData(Blow.Conflict)]
-    public async Task Whatever_befalls_any_write_each_run_is_made_once(Blow blow)
+    [InlineData(CallFault.DiesBefore)]
+    [InlineData(CallFault.DiesAfter)]
+    [InlineData(CallFault.LostAfter)]
+    [InlineData(CallFault.Conflict)]
+    public async Task Each_run_happens_once_despite_a_fault_in_any_write(CallFault blow)
     {
         for (int number = 1; number < 40; number++)
         {
             using SnapshotHarness world = Hourly(spec => spec.Retention = new SnapshotRetention { KeepLast = 2 });
-            world.Fate.Strike = Blows.AtWrite(number, blow);
+            world.CallFaultInjector.Strike = CallFaultStrategies.AtWrite(number, blow);
 
             await HoursAsync(world, 4);
 

@@ -81,7 +81,7 @@ public sealed class SnapshotCleanupTests : IAsyncLifetime
     [Fact]
     public async Task An_operator_that_is_losing_its_permissions_adds_no_finalizer_and_deletes_no_file()
     {
-        _world.Fate.Forbid = call => call.What == "get V1CustomResourceDefinition";
+        _world.CallFaultInjector.Forbid = call => call.What == "get V1CustomResourceDefinition";
         await _world.StepAsync();
         await MustKeepFileAsync("^DeletionBlocked ");
     }
@@ -89,7 +89,7 @@ public sealed class SnapshotCleanupTests : IAsyncLifetime
     [Fact]
     public async Task An_operator_that_may_not_read_CRDs_uses_the_finalizer()
     {
-        _world.Fate.Forbid = call => call.What == "get V1CustomResourceDefinition";
+        _world.CallFaultInjector.Forbid = call => call.What == "get V1CustomResourceDefinition";
         _world.StartWatching();
         await _world.StepAsync();
 

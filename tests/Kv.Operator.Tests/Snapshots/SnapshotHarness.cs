@@ -17,7 +17,7 @@ internal sealed class SnapshotHarness : IDisposable
 
     public SnapshotHarness(SnapshotScheduleSpec? schedule = null)
     {
-        Api = new MemoryApi(Fate, Clock);
+        Api = new MemoryApi(CallFaultInjector, Clock);
         Api.Add(new V1KvCluster
         {
             Metadata = new V1ObjectMeta { Name = "demo", NamespaceProperty = "default", Uid = "u-1" },
@@ -34,14 +34,14 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>Adds snapshots to the world of a cluster.</summary>
     public SnapshotHarness(Harness world)
     {
-        (Api, Fate, Clock) = (world.Api, world.Fate, world.Clock);
+        (Api, CallFaultInjector, Clock) = (world.Api, world.CallFaultInjector, world.Clock);
         (_snapshots, _schedules) = Reconcilers();
     }
 
     /// <summary>Null while the operator uses finalizers.</summary>
     public WatchedDeletions? Deletions { get; private set; }
 
-    public Fate Fate { get; } = new();
+    public CallFaultInjector CallFaultInjector { get; } = new();
 
     public ManualTime Clock { get; } = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
 

@@ -10,7 +10,7 @@ namespace Kv.Operator.Tests.Snapshots;
 public sealed class SnapshotReconcilerTests
 {
     [Fact]
-    public async Task A_snapshot_is_taken_by_one_job_and_its_answer_is_the_status()
+    public async Task One_job_takes_the_snapshot_and_its_result_becomes_the_status()
     {
         using var world = new SnapshotHarness();
         world.AddClaim();
@@ -23,7 +23,7 @@ public sealed class SnapshotReconcilerTests
             ("Done", 7, 512, "ab", true, "demo/one.db"),
             (status.Phase, status.Revision, status.Size, status.Sha256, status.Verified, status.Location));
         Assert.Equal("Verified", Assert.Single(status.Conditions!).Reason);
-        Assert.Equal(1, world.Fate.CountOf("create V1Job"));
+        Assert.Equal(1, world.CallFaultInjector.CountOf("create V1Job"));
         Assert.Equal(["Running", "Verified"], world.Events.Select(each => each.Split(' ')[0]));
         V1PodSpec pod = Assert.Single(world.Api.All<V1Job>()).Spec.Template.Spec!;
         Assert.True(pod.SecurityContext!.RunAsNonRoot);
@@ -32,7 +32,7 @@ public sealed class SnapshotReconcilerTests
     }
 
     [Fact]
-    public async Task What_is_missing_is_told_and_when_it_comes_the_snapshot_is_taken()
+    public async Task A_missing_prerequisite_is_reported_and_awaited()
     {
         using var world = new SnapshotHarness();
         world.AddSnapshot(SnapshotHarness.ToS3());
@@ -54,7 +54,7 @@ public sealed class SnapshotReconcilerTests
     }
 
     [Fact]
-    public async Task Without_a_cluster_or_a_claim_it_waits_and_says_so()
+    public async Task A_missing_cluster_or_PVC_is_reported()
     {
         using var world = new SnapshotHarness();
         world.AddSnapshot(SnapshotHarness.ToClaim());
@@ -67,7 +67,7 @@ public sealed class SnapshotReconcilerTests
     }
 
     [Fact]
-    public async Task A_job_that_failed_is_told_with_what_it_said_and_is_not_repeated()
+    public async Task A_failed_job_is_reported_with_its_error_and_not_repeated()
     {
         using var world = new SnapshotHarness { DoJobsFail = true };
         world.AddClaim();
@@ -78,11 +78,11 @@ public sealed class SnapshotReconcilerTests
         Assert.Equal(
             ("Failed", "The snapshot failed: the disk is on fire"),
             (world.Only.Status.Phase, world.Only.Status.Message));
-        Assert.Equal(1, world.Fate.CountOf("create V1Job"));
+        Assert.Equal(1, world.CallFaultInjector.CountOf("create V1Job"));
     }
 
     [Fact]
-    public async Task An_answer_that_was_lost_with_its_pods_is_given_again_by_another_job()
+    public async Task A_job_is_rerun_if_its_result_was_lost_with_its_pods()
     {
         using var world = new SnapshotHarness();
         world.AddClaim();
@@ -94,13 +94,13 @@ public sealed class SnapshotReconcilerTests
         await world.StepAsync();
 
         Assert.Equal("Done", world.Only.Status.Phase);
-        Assert.Equal(2, world.Fate.CountOf("create V1Job"));
+        Assert.Equal(2, world.CallFaultInjector.CountOf("create V1Job"));
     }
 
     [Theory]
     [InlineData(SnapshotDeletion.Retain, 1)]
     [InlineData(SnapshotDeletion.Delete, 0)]
-    public async Task What_is_kept_stays_or_goes_with_the_object_as_its_policy_says(
+    public async Task The_stored_file_follows_the_deletion_policy(
         SnapshotDeletion policy, int left)
     {
         using var world = new SnapshotHarness();
@@ -116,7 +116,7 @@ public sealed class SnapshotReconcilerTests
     }
 
     [Fact]
-    public async Task A_snapshot_that_cannot_be_deleted_holds_its_object_until_it_is_told_to_stay()
+    public async Task An_undeletable_file_blocks_finalization_until_the_policy_is_Retain()
     {
         using var world = new SnapshotHarness();
         world.AddClaim();
@@ -136,7 +136,7 @@ public sealed class SnapshotReconcilerTests
 
     /// <summary>Deleting a namespace deletes its objects in any order, often the Secret before the snapshot.</summary>
     [Fact]
-    public async Task In_a_namespace_that_ends_nothing_is_held_whatever_is_gone_already()
+    public async Task A_missing_Secret_does_not_block_namespace_deletion()
     {
         using var world = new SnapshotHarness();
         world.AddSecret();
@@ -182,12 +182,12 @@ public sealed class SnapshotReconcilerTests
 
     /// <summary>Injects the fault at every write, from the KvSnapshot's creation to its deletion.</summary>
     [Theory]
-    [InlineData(Blow.DiesBefore)]
-    [InlineData(Blow.DiesAfter)]
-    [InlineData(Blow.LostAfter)]
-    [InlineData(Blow.ServerFault)]
-    [InlineData(Blow.Conflict)]
-    public async Task Whatever_befalls_any_write_the_snapshot_is_taken_and_deleted(Blow blow)
+    [InlineData(CallFault.DiesBefore)]
+    [InlineData(CallFault.DiesAfter)]
+    [InlineData(CallFault.LostAfter)]
+    [InlineData(CallFault.ServerFault)]
+    [InlineData(CallFault.Conflict)]
+    public async Task A_snapshot_is_taken_and_deleted_despite_a_fault_in_any_write(CallFault blow)
     {
         int number = 0;
         bool isHit;
@@ -198,11 +198,11 @@ public sealed class SnapshotReconcilerTests
             using var world = new SnapshotHarness();
             world.AddClaim();
             world.AddSnapshot(SnapshotHarness.ToClaim(), SnapshotDeletion.Delete);
-            Func<Call, Blow> strike = Blows.AtWrite(number, blow);
-            world.Fate.Strike = call =>
+            Func<Call, CallFault> strike = CallFaultStrategies.AtWrite(number, blow);
+            world.CallFaultInjector.Strike = call =>
             {
-                Blow befalls = strike(call);
-                isHit |= befalls != Blow.None;
+                CallFault befalls = strike(call);
+                isHit |= befalls != CallFault.None;
                 return befalls;
             };
 

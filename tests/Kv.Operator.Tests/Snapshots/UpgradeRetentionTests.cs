@@ -13,7 +13,7 @@ namespace Kv.Operator.Tests.Snapshots;
 public sealed class UpgradeRetentionTests
 {
     [Fact]
-    public async Task Of_many_upgrades_the_last_snapshots_stay_and_the_others_go_from_the_place_as_well()
+    public async Task Older_upgrade_snapshots_expire_and_are_deleted_from_storage()
     {
         using SnapshotHarness world = Monthly(new SnapshotRetention { KeepLast = 2 });
 
@@ -28,7 +28,7 @@ public sealed class UpgradeRetentionTests
 
     /// <summary>Pre-upgrade snapshots must not displace nightly ones, or the reverse.</summary>
     [Fact]
-    public async Task Those_of_the_schedule_and_those_of_upgrades_are_counted_apart()
+    public async Task Scheduled_and_upgrade_snapshots_are_counted_separately()
     {
         using SnapshotHarness world = Monthly(new SnapshotRetention { KeepLast = 1 }, "0 * * * *");
         await TakeAsync(world, 1);
@@ -42,7 +42,7 @@ public sealed class UpgradeRetentionTests
     }
 
     [Fact]
-    public async Task The_newest_good_one_stays_however_old_it_is_and_whatever_fails_after_it()
+    public async Task The_newest_good_snapshot_is_kept_despite_age_and_later_failures()
     {
         using SnapshotHarness world = Monthly(new SnapshotRetention { KeepFor = "2h" });
         await TakeAsync(world, 1);
@@ -60,7 +60,7 @@ public sealed class UpgradeRetentionTests
     }
 
     [Fact]
-    public async Task Without_a_schedule_they_stay()
+    public async Task Without_a_schedule_upgrade_snapshots_are_kept()
     {
         using SnapshotHarness world = Monthly(new SnapshotRetention { KeepLast = 1 });
         await TakeAsync(world, 1);
@@ -73,7 +73,7 @@ public sealed class UpgradeRetentionTests
     }
 
     [Fact]
-    public async Task Those_of_an_earlier_cluster_of_the_name_and_those_that_a_person_made_are_left_alone()
+    public async Task Manual_snapshots_and_those_of_an_earlier_cluster_are_kept()
     {
         using SnapshotHarness world = Monthly(new SnapshotRetention { KeepLast = 1 });
         world.AddSnapshot(SnapshotHarness.ToClaim());
@@ -88,7 +88,7 @@ public sealed class UpgradeRetentionTests
 
     /// <summary>A recovery may need an old snapshot because the newer ones are unusable.</summary>
     [Fact]
-    public async Task What_a_recovery_reads_stays_until_that_is_over()
+    public async Task A_snapshot_is_kept_while_a_recovery_uses_it()
     {
         using SnapshotHarness world = Monthly(retention: null);
         await TakeAsync(world, 1);
@@ -110,7 +110,7 @@ public sealed class UpgradeRetentionTests
     [Theory]
     [InlineData(SnapshotNames.ScheduleLabel)]
     [InlineData(SnapshotNames.UpgradeLabel)]
-    public void The_cluster_is_looked_at_when_a_snapshot_of_its_changes(string label)
+    public void A_snapshot_change_enqueues_its_cluster(string label)
     {
         var snapshot = new V1KvSnapshot { Metadata = new() { Name = "any", NamespaceProperty = "default" } };
         Assert.Empty(SnapshotScheduleController.ClusterOf(snapshot));

@@ -15,20 +15,20 @@ namespace Kv.Operator.Tests.Trust;
 public sealed class TrustTests : IDisposable
 {
     private readonly ManualTime _clock = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
-    private readonly Fate _fate = new();
+    private readonly CallFaultInjector _fate = new();
     private readonly MemoryApi _api;
-    private readonly ClusterTrust _trust;
+    private readonly CertificateManager _trust;
 
     public TrustTests()
     {
         _api = new MemoryApi(_fate, _clock);
-        _trust = new ClusterTrust(_api, _clock);
+        _trust = new CertificateManager(_api, _clock);
     }
 
     public void Dispose() => _api.Dispose();
 
     [Fact]
-    public async Task Without_TLS_there_is_nothing_to_keep()
+    public async Task Without_TLS_no_Secrets_are_created()
     {
         Assert.Null(await PrepareAsync(Layout(tls: null)));
 
@@ -68,7 +68,7 @@ public sealed class TrustTests : IDisposable
     }
 
     [Fact]
-    public async Task An_authority_and_leaves_for_all_names_are_made_once()
+    public async Task The_CA_and_leaf_certificates_for_all_names_are_created_once()
     {
         ClusterLayout layout = Layout(new TlsSpec
         {
@@ -76,8 +76,8 @@ public sealed class TrustTests : IDisposable
             Peer = new PeerTlsSpec(),
         });
 
-        MemberTrust? first = await PrepareAsync(layout);
-        MemberTrust? again = await PrepareAsync(layout);
+        TlsCredentials? first = await PrepareAsync(layout);
+        TlsCredentials? again = await PrepareAsync(layout);
 
         Assert.Equal(first, again);
         Assert.Equal(
@@ -117,15 +117,15 @@ public sealed class TrustTests : IDisposable
     }
 
     [Fact]
-    public async Task Leaves_are_renewed_at_two_thirds_of_their_life()
+    public async Task Leaf_certificates_are_renewed_at_two_thirds_of_their_lifetime()
     {
         ClusterLayout layout = Layout(new TlsSpec { Client = new ClientTlsSpec() });
-        MemberTrust? first = await PrepareAsync(layout);
+        TlsCredentials? first = await PrepareAsync(layout);
 
         _clock.Advance((AuthorityPlan.LeafLife * 2 / 3) - TimeSpan.FromHours(1));
-        MemberTrust? early = await PrepareAsync(layout);
+        TlsCredentials? early = await PrepareAsync(layout);
         _clock.Advance(TimeSpan.FromHours(2));
-        MemberTrust? late = await PrepareAsync(layout);
+        TlsCredentials? late = await PrepareAsync(layout);
 
         Assert.Equal(first, early);
         Assert.NotEqual(first!.Certificate, late!.Certificate);
@@ -134,17 +134,17 @@ public sealed class TrustTests : IDisposable
 
     /// <summary>Members with certificates from consecutive rotation steps must always trust each other.</summary>
     [Fact]
-    public async Task A_change_of_authority_never_parts_two_members()
+    public async Task CA_rotation_never_breaks_trust_between_members()
     {
         ClusterLayout layout = Layout(new TlsSpec { Client = new ClientTlsSpec() });
-        MemberTrust? before = await PrepareAsync(layout);
-        MemberTrust first = before!;
+        TlsCredentials? before = await PrepareAsync(layout);
+        TlsCredentials first = before!;
         layout.Cluster.SetAnnotation(Names.RotateAuthority, "2026-01");
 
         var seen = new HashSet<string> { first.Authorities };
         for (int minute = 0; minute < 30; minute++)
         {
-            MemberTrust now = (await PrepareAsync(layout))!;
+            TlsCredentials now = (await PrepareAsync(layout))!;
             Assert.True(IsTrusted(now.Authorities, before!.Certificate));
             Assert.True(IsTrusted(before.Authorities, now.Certificate));
             seen.Add(now.Authorities);
@@ -160,7 +160,7 @@ public sealed class TrustTests : IDisposable
     [Theory]
     [InlineData("demo-peer-tls")]
     [InlineData("demo-user-app-tls")]
-    public async Task An_authority_is_not_used_before_every_Secret_has_made_it_known(string stuck)
+    public async Task A_new_CA_is_not_used_until_every_Secret_trusts_it(string stuck)
     {
         ClusterLayout layout = Layout(new TlsSpec { Client = new() { Users = ["app"] }, Peer = new PeerTlsSpec() });
         await PrepareAsync(layout);
@@ -229,7 +229,7 @@ public sealed class TrustTests : IDisposable
     /// <summary>The expiry is reported for every issuer, so that an alert fires if a certificate is not renewed.
     /// </summary>
     [Fact]
-    public async Task The_end_that_is_told_is_that_of_the_certificate_that_ends_first()
+    public async Task The_earliest_certificate_expiry_is_reported()
     {
         Assert.Null((await LookAsync(Layout(tls: null))).EndsAt);
         DateTimeOffset whole = _clock.GetUtcNow() + AuthorityPlan.LeafLife;
@@ -272,7 +272,7 @@ public sealed class TrustTests : IDisposable
         },
     };
 
-    private async Task<MemberTrust?> PrepareAsync(ClusterLayout layout) => (await LookAsync(layout)).Trust;
+    private async Task<TlsCredentials?> PrepareAsync(ClusterLayout layout) => (await LookAsync(layout)).Trust;
 
     private Task<ClusterCertificates> LookAsync(ClusterLayout layout) =>
         _trust.PrepareAsync(layout, mayChange: true, CancellationToken.None);

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Kv.Sandbox.ApiServer.Access;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Requests;
 using Kv.Sandbox.ApiServer.Rules;
 using Kv.Sandbox.ApiServer.Storage;
@@ -24,14 +24,14 @@ internal sealed class EmbeddedApiServer : IApiServer
 
     private readonly StoreNode _node;
     private readonly ServerCertificate _certificate;
-    private readonly ResourceCalls _resources;
+    private readonly ResourceHandler _resources;
     private readonly WebApplication _web;
 
     private EmbeddedApiServer(
         StoreNode node,
         ServerCertificate certificate,
         ServerParts parts,
-        ResourceCalls resources,
+        ResourceHandler resources,
         WebApplication web,
         Uri url)
     {
@@ -73,13 +73,13 @@ internal sealed class EmbeddedApiServer : IApiServer
                 new Tokens(options.TokenKey, options.Tokens, TimeProvider.System),
                 options.BookmarkInterval);
             var writer = new ObjectWriter(parts, new ServiceAddresses(options.Address.GetAddressBytes()[1]));
-            var resources = new ResourceCalls(parts, writer);
+            var resources = new ResourceHandler(parts, writer);
             await LoadDefinitionsAsync(parts, cancelled);
             await CreateNamespacesAsync(parts, writer, cancelled);
             int port = options.Port > 0 ? options.Port : StoreNode.FreePort(options.Address);
             var url = new Uri($"https://{options.Address}:{port}");
             WebApplication web = Build(new IPEndPoint(options.Address, port), certificate);
-            web.Run(new RequestEntry(parts, resources, url.Authority).AnswerAsync);
+            web.Run(new ApiRequestDispatcher(parts, resources, url.Authority).AnswerAsync);
             await web.StartAsync(cancelled);
             return new EmbeddedApiServer(node, certificate, parts, resources, web, url);
         }

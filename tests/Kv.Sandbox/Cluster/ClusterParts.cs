@@ -11,7 +11,7 @@ internal sealed class ClusterParts : IAsyncDisposable
     private static readonly TimeSpan Often = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stop = new();
-    private readonly List<Mirror> _mirrors = [];
+    private readonly List<WatchCache> _mirrors = [];
     private readonly List<Loop> _loops = [];
     private readonly List<Task> _running = [];
     private readonly LocalKubelet _kubelet;
@@ -20,19 +20,19 @@ internal sealed class ClusterParts : IAsyncDisposable
     public ClusterParts(SandboxClient client, Uri server, string authorityPem, SandboxOptions options)
     {
         Directory = Path.Combine(options.Directory, "kubelet");
-        Mirror pods = Copy(client, ObjectPath.Core("pods"));
-        Mirror nodes = Copy(client, ObjectPath.Core("nodes"));
-        Mirror services = Copy(client, ObjectPath.Core("services"));
-        Mirror slices = Copy(client, ObjectPath.Of("discovery.k8s.io/v1", "endpointslices"));
-        Mirror claims = Copy(client, ObjectPath.Core("persistentvolumeclaims"));
-        Mirror volumes = Copy(client, ObjectPath.Core("persistentvolumes"));
-        Mirror classes = Copy(client, ObjectPath.Of("storage.k8s.io/v1", "storageclasses"));
-        Mirror budgets = Copy(client, ObjectPath.Of("policy/v1", "poddisruptionbudgets"));
-        Mirror jobs = Copy(client, ObjectPath.Of("batch/v1", "jobs"));
-        Mirror deployments = Copy(client, ObjectPath.Of("apps/v1", "deployments"));
-        Mirror spaces = Copy(client, ObjectPath.Core("namespaces"));
-        Mirror accounts = Copy(client, ObjectPath.Core("serviceaccounts"));
-        Mirror settings = Copy(client, ObjectPath.Core("configmaps"));
+        WatchCache pods = Copy(client, ObjectPath.Core("pods"));
+        WatchCache nodes = Copy(client, ObjectPath.Core("nodes"));
+        WatchCache services = Copy(client, ObjectPath.Core("services"));
+        WatchCache slices = Copy(client, ObjectPath.Of("discovery.k8s.io/v1", "endpointslices"));
+        WatchCache claims = Copy(client, ObjectPath.Core("persistentvolumeclaims"));
+        WatchCache volumes = Copy(client, ObjectPath.Core("persistentvolumes"));
+        WatchCache classes = Copy(client, ObjectPath.Of("storage.k8s.io/v1", "storageclasses"));
+        WatchCache budgets = Copy(client, ObjectPath.Of("policy/v1", "poddisruptionbudgets"));
+        WatchCache jobs = Copy(client, ObjectPath.Of("batch/v1", "jobs"));
+        WatchCache deployments = Copy(client, ObjectPath.Of("apps/v1", "deployments"));
+        WatchCache spaces = Copy(client, ObjectPath.Core("namespaces"));
+        WatchCache accounts = Copy(client, ObjectPath.Core("serviceaccounts"));
+        WatchCache settings = Copy(client, ObjectPath.Core("configmaps"));
         var events = new EventWriter(client, "sandbox");
         _kubelet = new LocalKubelet(
             new KubeletOptions
@@ -51,7 +51,7 @@ internal sealed class ClusterParts : IAsyncDisposable
         _proxy = new ServiceProxy(options.Network, services, slices, options.Log);
         string volumeRoot = Path.Combine(options.Directory, "volumes");
         var hosts = new HostsFile(Directory, services, slices);
-        bool isAlone = options.KubernetesPrograms is null;
+        bool isAlone = options.UpstreamControlPlane is null;
         var provisioner = new VolumeLoop(client, claims, volumes, classes, pods, volumeRoot) { IsBinder = isAlone };
         Add("kubelet", Often, _ => _kubelet.RunRoundAsync(), options);
         Add("hosts", Often, _ => hosts.RunRoundAsync(), options);
@@ -66,7 +66,7 @@ internal sealed class ClusterParts : IAsyncDisposable
         Add("budgets", Often, new BudgetLoop(client, budgets, pods).RunRoundAsync, options);
         Add("jobs", Often, new JobLoop(client, jobs, events).RunRoundAsync, options);
         Add("deployments", Often, new DeploymentLoop(client, deployments).RunRoundAsync, options);
-        Add("garbage", Often, new GarbageLoop(client).RunRoundAsync, options, isWoken: false);
+        Add("garbage", Often, new GarbageCollectionLoop(client).RunRoundAsync, options, isWoken: false);
         Add("accounts", Often, keeper.RunRoundAsync, options);
     }
 
@@ -76,7 +76,7 @@ internal sealed class ClusterParts : IAsyncDisposable
     public async Task StartAsync(CancellationToken cancelled)
     {
         await _kubelet.StartAsync(cancelled);
-        foreach (Mirror mirror in _mirrors)
+        foreach (WatchCache mirror in _mirrors)
             _running.Add(Task.Run(() => mirror.RunAsync(_stop.Token), cancelled));
         await Task.WhenAll(_mirrors.Select(mirror => mirror.Listed)).WaitAsync(cancelled);
         foreach (Loop loop in _loops)
@@ -93,9 +93,9 @@ internal sealed class ClusterParts : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private Mirror Copy(SandboxClient client, string path)
+    private WatchCache Copy(SandboxClient client, string path)
     {
-        var mirror = new Mirror(client, path, WakeAll);
+        var mirror = new WatchCache(client, path, WakeAll);
         _mirrors.Add(mirror);
         return mirror;
     }

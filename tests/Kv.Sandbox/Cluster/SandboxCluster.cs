@@ -48,7 +48,7 @@ internal sealed class SandboxCluster : IAsyncDisposable
     {
         const byte Loopback = 127;
         const byte Private = 10;
-        byte first = options.KubernetesPrograms is null ? Loopback : Private;
+        byte first = options.UpstreamControlPlane is null ? Loopback : Private;
         var network = NetworkClaim.Take();
         try
         {
@@ -101,9 +101,9 @@ internal sealed class SandboxCluster : IAsyncDisposable
         SandboxOptions options, string token, CancellationToken cancelled)
     {
         var administrator = Identity.Administrator("sandbox-admin");
-        if (options.KubernetesPrograms is { } programs)
+        if (options.UpstreamControlPlane is { } programs)
         {
-            return await KubernetesPrograms.StartAsync(
+            return await UpstreamControlPlane.StartAsync(
                 programs, Path.Combine(options.Directory, "kubernetes"), options.Network, [(token, administrator)],
                 cancelled);
         }

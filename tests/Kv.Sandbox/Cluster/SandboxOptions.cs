@@ -12,7 +12,7 @@ internal sealed record SandboxOptions
 
     /// <summary>The folder with upstream Kubernetes binaries to use instead of the embedded API server and controllers.
     /// Requires a network namespace in which 10/8 is local; see <c>tests/tools/in-network.sh</c>.</summary>
-    public string? KubernetesPrograms { get; init; }
+    public string? UpstreamControlPlane { get; init; }
 
     /// <summary>The sandbox's address range, reserved at startup.</summary>
     public SandboxNetwork Network { get; init; }

@@ -52,7 +52,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         {
             return 0;
         }
-        catch (Exception fault) when (IsTold(fault))
+        catch (Exception fault) when (IsUserFacing(fault))
         {
             return Refuse(fault.Message);
         }
@@ -72,7 +72,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         {
             await folder.BeginAsync();
         }
-        catch (Exception fault) when (IsTold(fault))
+        catch (Exception fault) when (IsUserFacing(fault))
         {
             return Refuse(fault.Message);
         }
@@ -107,7 +107,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
     private bool IsMarked => Environment.GetEnvironmentVariable(MarkVariable) == folder.Path;
 
     /// <summary>Whether the error is reported by its message alone, without a stack trace.</summary>
-    private static bool IsTold(Exception fault) => fault is ApiFaultException or IOException or JsonException
+    private static bool IsUserFacing(Exception fault) => fault is ApiFaultException or IOException or JsonException
         or TimeoutException or UnauthorizedAccessException or HttpRequestException or Win32Exception;
 
     private int RefuseSecond(int owner) =>

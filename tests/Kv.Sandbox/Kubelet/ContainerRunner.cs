@@ -9,7 +9,7 @@ namespace Kv.Sandbox.Kubelet;
 /// <summary>Runs one container, restarts it according to the restart policy, and tracks its state.</summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "A token source without a timer holds nothing.")]
 internal sealed class ContainerRunner(
-    KubeletOptions options, SandboxClient client, PodSite site, JsonObject container, string restartPolicy)
+    KubeletOptions options, SandboxClient client, PodEnvironment site, JsonObject container, string restartPolicy)
 {
     private static readonly TimeSpan CalmTime = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);

@@ -7,7 +7,7 @@ namespace Kv.Sandbox.Kubelet;
 
 /// <summary>Maintains the hosts file that replaces cluster DNS for pods and Services. It supports only exact names. The
 /// file is rewritten in place, because bind mounts refer to its inode and would miss a rename.</summary>
-internal sealed class HostsFile(string directory, Mirror services, Mirror slices)
+internal sealed class HostsFile(string directory, WatchCache services, WatchCache slices)
 {
     public const string FileName = "hosts";
 

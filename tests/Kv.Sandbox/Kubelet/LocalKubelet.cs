@@ -14,7 +14,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
 
     private readonly KubeletOptions _options;
     private readonly SandboxClient _client;
-    private readonly Mirror _pods;
+    private readonly WatchCache _pods;
     private readonly EventWriter _events;
     private readonly PodAddresses _addresses;
     private readonly LogEndpoint _logs;
@@ -22,7 +22,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
         StringComparer.Ordinal);
     private readonly CancellationTokenSource _stop = new();
 
-    public LocalKubelet(KubeletOptions options, SandboxClient client, Mirror pods)
+    public LocalKubelet(KubeletOptions options, SandboxClient client, WatchCache pods)
     {
         _options = options;
         _client = client;
@@ -62,7 +62,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
         foreach ((string uid, (PodWorker worker, Task running)) in _workers)
         {
             if (!present.Contains(uid))
-                worker.Vanish();
+                worker.OnDeleted();
             if (running.IsCompleted && !present.Contains(uid) && _workers.TryRemove(uid, out _))
                 _addresses.Return(worker.Address);
         }
@@ -108,7 +108,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
 
     private void Begin(JsonObject pod, string uid)
     {
-        var place = new PodPlace(_addresses.Take(), HostAddress, ManagedFields.Writer.Now);
+        var place = new PodPlacement(_addresses.Take(), HostAddress, ManagedFields.Writer.Now);
         var worker = new PodWorker(_options, _client, _events, pod, place);
         _workers[uid] = (worker, Task.Run(() => worker.RunAsync(_stop.Token)));
     }

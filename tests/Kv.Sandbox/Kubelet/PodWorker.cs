@@ -17,8 +17,8 @@ internal sealed class PodWorker
     private readonly KubeletOptions _options;
     private readonly SandboxClient _client;
     private readonly EventWriter _events;
-    private readonly PodPlace _place;
-    private readonly PodSite _site;
+    private readonly PodPlacement _place;
+    private readonly PodEnvironment _site;
     private readonly PodVolumes _volumes;
     private readonly List<ContainerRunner> _initial = [];
     private readonly List<ContainerRunner> _containers = [];
@@ -31,7 +31,8 @@ internal sealed class PodWorker
     private volatile bool _isGone;
     private JsonObject? _written;
 
-    public PodWorker(KubeletOptions options, SandboxClient client, EventWriter events, JsonObject pod, PodPlace place)
+    public PodWorker(
+        KubeletOptions options, SandboxClient client, EventWriter events, JsonObject pod, PodPlacement place)
     {
         _options = options;
         _client = client;
@@ -41,9 +42,9 @@ internal sealed class PodWorker
         JsonObject own = pod.Copy();
         own.Ensure("status")["podIP"] = place.Address;
         own.Ensure("status")["hostIP"] = place.HostAddress;
-        string directory = PodSite.DirectoryOf(options, pod);
+        string directory = PodEnvironment.DirectoryOf(options, pod);
         _volumes = new PodVolumes(client, own, Path.Combine(directory, "volumes"));
-        _site = new PodSite(options, own, place.Address, _volumes)
+        _site = new PodEnvironment(options, own, place.Address, _volumes)
         {
             OnChange = () => _changes.Writer.TryWrite(true),
             Tell = (type, reason, message) => _ = _events.WriteAsync(
@@ -74,7 +75,7 @@ internal sealed class PodWorker
     }
 
     /// <summary>Called when the Pod object has been deleted.</summary>
-    public void Vanish()
+    public void OnDeleted()
     {
         _isGone = true;
         _leaving.Cancel();
@@ -225,7 +226,7 @@ internal sealed class PodWorker
 
     private async Task TryWriteStatusAsync(CancellationToken stop)
     {
-        JsonObject status = PodStatusForm.Of(_pod, _initial, _containers, _place);
+        JsonObject status = PodStatusBuilder.Of(_pod, _initial, _containers, _place);
         if (JsonFields.AreSame(_written, status))
             return;
         try
@@ -240,7 +241,7 @@ internal sealed class PodWorker
         }
         catch (ApiFaultException fault) when (fault.Code == 404)
         {
-            Vanish();
+            OnDeleted();
         }
         catch (Exception fault) when (fault is ApiFaultException or HttpRequestException)
         {

@@ -6,7 +6,7 @@ namespace Kv.Sandbox.Loops;
 
 /// <summary>Creates the default service account and the API server's CA ConfigMap in each namespace.</summary>
 internal sealed class AccountLoop(
-    SandboxClient client, Mirror spaces, Mirror accounts, Mirror settings, string authorityPem)
+    SandboxClient client, WatchCache spaces, WatchCache accounts, WatchCache settings, string authorityPem)
 {
     public async Task RunRoundAsync(CancellationToken stop)
     {
@@ -25,7 +25,7 @@ internal sealed class AccountLoop(
     }
 
     private async Task EnsureAsync(
-        Mirror known, string plural, string space, string name, JsonObject value, CancellationToken stop)
+        WatchCache known, string plural, string space, string name, JsonObject value, CancellationToken stop)
     {
         // The cache may be stale, so confirm with the server that the object is missing.
         if (known.Find(space, name) is not null

@@ -7,7 +7,7 @@ using Kv.Sandbox.Json;
 namespace Kv.Sandbox.Loops;
 
 /// <summary>Computes the allowed disruptions of each PodDisruptionBudget.</summary>
-internal sealed class BudgetLoop(SandboxClient client, Mirror budgets, Mirror pods)
+internal sealed class BudgetLoop(SandboxClient client, WatchCache budgets, WatchCache pods)
 {
     public async Task RunRoundAsync(CancellationToken stop)
     {

@@ -7,13 +7,13 @@ using Kv.Sandbox.Json;
 namespace Kv.Sandbox.Loops;
 
 /// <summary>The Deployment controller. A new pod must be ready before an old one is deleted; with the Recreate
-/// strategy, old pods are deleted first. The Deployment owns its pods directly, and <see cref="TemplateSets"/> only
-/// reports their counts.</summary>
-internal sealed class DeploymentLoop(SandboxClient client, Mirror deployments)
+/// strategy, old pods are deleted first. The Deployment owns its pods directly, and
+/// <see cref="PlaceholderReplicaSets"/> only reports their counts.</summary>
+internal sealed class DeploymentLoop(SandboxClient client, WatchCache deployments)
 {
     private const string HashLabel = "pod-template-hash";
 
-    private readonly TemplateSets _sets = new(client);
+    private readonly PlaceholderReplicaSets _sets = new(client);
 
     public async Task RunRoundAsync(CancellationToken stop)
     {
@@ -71,7 +71,7 @@ internal sealed class DeploymentLoop(SandboxClient client, Mirror deployments)
         JsonObject metadata = pod.Ensure("metadata");
         metadata["generateName"] = $"{deployment.Text("metadata", "name")}-{hash}-";
         metadata.Ensure("labels")[HashLabel] = hash;
-        metadata["ownerReferences"] = TemplateSets.OwnedBy(deployment);
+        metadata["ownerReferences"] = PlaceholderReplicaSets.OwnedBy(deployment);
         pod["apiVersion"] = "v1";
         pod["kind"] = "Pod";
         return pod;

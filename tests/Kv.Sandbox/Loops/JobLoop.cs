@@ -7,7 +7,7 @@ namespace Kv.Sandbox.Loops;
 
 /// <summary>The Job controller. Creates pods until enough have succeeded, too many have failed, or the deadline has
 /// passed.</summary>
-internal sealed class JobLoop(SandboxClient client, Mirror jobs, EventWriter events)
+internal sealed class JobLoop(SandboxClient client, WatchCache jobs, EventWriter events)
 {
     public async Task RunRoundAsync(CancellationToken stop)
     {

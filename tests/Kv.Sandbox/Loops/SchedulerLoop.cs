@@ -8,7 +8,8 @@ namespace Kv.Sandbox.Loops;
 
 /// <summary>The scheduler. Assigns each pod to the eligible node that gives the best spread.</summary>
 internal sealed class SchedulerLoop(
-    SandboxClient client, Mirror pods, Mirror nodes, Mirror claims, Mirror volumes, Mirror classes, EventWriter events)
+    SandboxClient client, WatchCache pods, WatchCache nodes, WatchCache claims, WatchCache volumes, WatchCache classes,
+    EventWriter events)
 {
     // Recent bindings that the cache does not show yet.
     private readonly Dictionary<string, string> _placed = new(StringComparer.Ordinal);

@@ -5,7 +5,7 @@ using Kv.Sandbox.Json;
 namespace Kv.Sandbox.Loops;
 
 /// <summary>Maintains one EndpointSlice and one Endpoints object for each Service.</summary>
-internal sealed class ServiceLoop(SandboxClient client, Mirror services, Mirror pods, Mirror slices)
+internal sealed class ServiceLoop(SandboxClient client, WatchCache services, WatchCache pods, WatchCache slices)
 {
     private const string NameLabel = "kubernetes.io/service-name";
 

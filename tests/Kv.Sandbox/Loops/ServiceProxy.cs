@@ -11,7 +11,7 @@ namespace Kv.Sandbox.Loops;
 /// <summary>A user-space kube-proxy. Listens on each Service address and forwards connections to its ready pods
 /// round-robin.</summary>
 internal sealed class ServiceProxy(
-    SandboxNetwork network, Mirror services, Mirror slices, Action<string> log) : IDisposable
+    SandboxNetwork network, WatchCache services, WatchCache slices, Action<string> log) : IDisposable
 {
     private readonly ConcurrentDictionary<IPEndPoint, TcpListener> _listeners = new();
     private readonly CancellationTokenSource _stop = new();

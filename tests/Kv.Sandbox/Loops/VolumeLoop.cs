@@ -7,7 +7,7 @@ namespace Kv.Sandbox.Loops;
 /// <summary>Provisions volumes as local directories. Supports WaitForFirstConsumer binding, expansion, and the Delete
 /// reclaim policy.</summary>
 internal sealed class VolumeLoop(
-    SandboxClient client, Mirror claims, Mirror volumes, Mirror classes, Mirror pods, string root)
+    SandboxClient client, WatchCache claims, WatchCache volumes, WatchCache classes, WatchCache pods, string root)
 {
     /// <summary>The provisioner of storage classes that this loop serves.</summary>
     public const string Provisioner = "kvoperator.io/sandbox-directory";

@@ -12,7 +12,7 @@ internal sealed class ClusterRules(SimulatedWorld world)
     private readonly List<AppliedEntry> _applied = [];
     private readonly Dictionary<ulong, (string Members, ulong By)> _members = [];
 
-    public LeasePromises Leases { get; } = new(world);
+    public LeaseGuarantees Leases { get; } = new(world);
 
     /// <summary>The number of terms that had a leader.</summary>
     public int LedTerms => _leaders.Count;
@@ -21,13 +21,13 @@ internal sealed class ClusterRules(SimulatedWorld world)
     public ulong LastApplied => (ulong)_applied.Count;
 
     /// <summary>Called with the leader's ID the first time that a term's leader is seen.</summary>
-    public Action<ulong>? TookOffice { get; set; }
+    public Action<ulong>? LeaderElected { get; set; }
 
     public void OnLeader(ulong member, ulong term)
     {
         if (_leaders.TryAdd(term, member))
         {
-            TookOffice?.Invoke(member);
+            LeaderElected?.Invoke(member);
             return;
         }
 

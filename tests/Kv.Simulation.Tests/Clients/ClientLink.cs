@@ -11,7 +11,7 @@ internal sealed class ClientLink(SimulatedWorld world, Cluster cluster)
     private static readonly TimeSpan TimeoutLeast = TimeSpan.FromSeconds(0.5);
     private static readonly TimeSpan TimeoutMost = TimeSpan.FromSeconds(9);
 
-    private readonly Pace _pace = new(world, UsualDelay);
+    private readonly RandomLatency _pace = new(world, UsualDelay);
     private ulong _preferred;
 
     public double Loss { get; set; }

@@ -34,7 +34,7 @@ internal sealed class LeaseClient
         _world.After(Pause, Grant);
     }
 
-    public required LeasePromises Promises { get; init; }
+    public required LeaseGuarantees Promises { get; init; }
 
     public bool IsStopped { get; set; }
 

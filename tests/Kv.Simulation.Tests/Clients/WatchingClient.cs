@@ -20,7 +20,7 @@ internal sealed class WatchingClient
     private readonly SimulatedWorld _world;
     private readonly Cluster _cluster;
     private readonly WatchedRevisions _watched;
-    private readonly Pace _pace;
+    private readonly RandomLatency _pace;
     private readonly int _number;
     private readonly double _moveChance;
     private MemberProcess? _process;
@@ -35,7 +35,7 @@ internal sealed class WatchingClient
         _watched = watched;
         _number = number;
         _moveChance = moveChance;
-        _pace = new Pace(world, UsualDelay);
+        _pace = new RandomLatency(world, UsualDelay);
         _world.After(Look, Keep);
     }
 

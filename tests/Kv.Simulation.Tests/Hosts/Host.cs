@@ -35,7 +35,7 @@ internal sealed class Host
         Options = plan.Options;
         Disk = new SimulatedDisk(new Random(world.Random.Next()));
         Clock = new SimulatedClock(world);
-        SyncPace = new Pace(world, UsualSync);
+        SyncPace = new RandomLatency(world, UsualSync);
         Network = network.PortOf(Id);
     }
 
@@ -52,7 +52,7 @@ internal sealed class Host
 
     public SimulatedClock Clock { get; }
 
-    public Pace SyncPace { get; }
+    public RandomLatency SyncPace { get; }
 
     public INetwork Network { get; }
 

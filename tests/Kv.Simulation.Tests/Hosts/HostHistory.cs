@@ -55,7 +55,7 @@ internal sealed class HostHistory
             disk, plan.Files.PageFile, new BackendOptions { CommitLane = new InlineLane(), Pages = plan.Pages });
         if (pages.ConsistentIndex == 0)
             return;
-        foreach (ClusterMember member in new MemberBook(pages).Members)
+        foreach (ClusterMember member in new MembershipStore(pages).Members)
         {
             if (Chance(0.5))
                 Put(pages, member with { IsLearner = !member.IsLearner, Name = "" });

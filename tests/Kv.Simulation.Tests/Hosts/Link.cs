@@ -6,7 +6,7 @@ namespace Kv.Simulation.Tests.Hosts;
 /// <param name="delay">The typical message latency.</param>
 internal sealed class Link(SimulatedWorld world, TimeSpan delay)
 {
-    private readonly Pace _pace = new(world, delay);
+    private readonly RandomLatency _pace = new(world, delay);
 
     public bool IsCut { get; set; }
 

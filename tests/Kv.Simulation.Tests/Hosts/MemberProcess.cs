@@ -15,7 +15,7 @@ internal sealed class MemberProcess : Process
     private static readonly TimeSpan AfterRemoval = TimeSpan.FromSeconds(1);
 
     private readonly Host _host;
-    private readonly Pace _step;
+    private readonly RandomLatency _step;
     private readonly Action _turn;
     private readonly ReplicaEvent[] _tick = [ReplicaEvent.Tick];
     private readonly List<SimulatedLane> _lanes = [];
@@ -28,7 +28,7 @@ internal sealed class MemberProcess : Process
         : base(world)
     {
         _host = host;
-        _step = new Pace(world, UsualStep);
+        _step = new RandomLatency(world, UsualStep);
         _turn = Turn;
         try
         {
@@ -40,13 +40,13 @@ internal sealed class MemberProcess : Process
             throw;
         }
 
-        Edge = new MemberEdge(this, Member);
+        Edge = new SimulatedServices(this, Member);
         _membership = new AppliedMembership(host, Member.Store);
     }
 
     public AssembledMember Member { get; }
 
-    public MemberEdge Edge { get; }
+    public SimulatedServices Edge { get; }
 
     public Host Host => _host;
 
@@ -134,7 +134,7 @@ internal sealed class MemberProcess : Process
         };
     }
 
-    private SimulatedLane Lane(Pace pace)
+    private SimulatedLane Lane(RandomLatency pace)
     {
         var lane = new SimulatedLane(this, pace);
         _lanes.Add(lane);

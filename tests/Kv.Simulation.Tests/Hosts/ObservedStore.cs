@@ -9,7 +9,7 @@ internal sealed class ObservedStore(
 {
     public ForwardedRequests Forwarded => store.Forwarded;
 
-    public void Apply(Turn turn)
+    public void Apply(RaftBatch turn)
     {
         onCommitted(turn.Output.Committed);
         store.Apply(turn);

@@ -6,17 +6,18 @@ namespace Kv.Simulation.Tests.Hosts;
 
 /// <summary>Simulates <see cref="LogLane"/>. It writes a batch, then syncs and reports it after a delay. A crash in
 /// between leaves the batch written but unsynced.</summary>
-internal sealed class SimulatedLog(MemberProcess process, TurnWriter writer, Inbox inbox, Pace sync) : ILog
+internal sealed class SimulatedLog(
+    MemberProcess process, RaftBatchWriter writer, Inbox inbox, RandomLatency sync) : ILog
 {
     private const double EarlyWriteChance = 0.5;
 
-    private List<Turn> _waiting = [];
-    private List<Turn> _batch = [];
+    private List<RaftBatch> _waiting = [];
+    private List<RaftBatch> _batch = [];
     private List<Action<LogWriter>> _waitingTasks = [];
     private List<Action<LogWriter>> _tasks = [];
     private bool _isBusy;
 
-    public void Persist(Turn turn)
+    public void Persist(RaftBatch turn)
     {
         _waiting.Add(turn);
         Wake();
@@ -41,7 +42,7 @@ internal sealed class SimulatedLog(MemberProcess process, TurnWriter writer, Inb
         (_batch, _waiting) = (_waiting, _batch);
         (_tasks, _waitingTasks) = (_waitingTasks, _tasks);
         bool mustSync = _tasks.Count > 0;
-        foreach (Turn turn in _batch)
+        foreach (RaftBatch turn in _batch)
         {
             writer.Append(turn);
             mustSync |= turn.Output.MustSync;
@@ -56,11 +57,11 @@ internal sealed class SimulatedLog(MemberProcess process, TurnWriter writer, Inb
     private void Finish()
     {
         bool mustSync = false;
-        foreach (Turn turn in _batch)
+        foreach (RaftBatch turn in _batch)
             mustSync |= turn.Output.MustSync;
         if (mustSync)
             writer.Log.Sync();
-        foreach (Turn turn in _batch)
+        foreach (RaftBatch turn in _batch)
             inbox.Post(ReplicaEvent.Persisted(turn));
         foreach (Action<LogWriter> task in _tasks)
             task(writer.Log);

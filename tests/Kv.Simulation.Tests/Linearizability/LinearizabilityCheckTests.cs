@@ -6,15 +6,15 @@ namespace Kv.Simulation.Tests.Linearizability;
 [CollectionDefinition(nameof(LinearizabilityCheckTests), DisableParallelization = true)]
 public sealed class LinearizabilityMeasurements;
 
-/// <summary>Examples of histories that the checker accepts and rejects. <see cref="TriedOrdersTests"/> covers random
-/// histories.</summary>
+/// <summary>Examples of histories that the checker accepts and rejects. <see cref="BruteForceCheckTests"/> covers
+/// random histories.</summary>
 [Collection(nameof(LinearizabilityCheckTests))] // runs alone: one test measures time
 public sealed class LinearizabilityCheckTests
 {
     private readonly History _history = new();
 
     [Fact]
-    public void One_after_the_other_is_fine()
+    public void A_sequential_history_is_linearizable()
     {
         Put("a", "1", 10, 20, revision: 2);
         Get("a", 30, 40, revision: 2, new StoredValue("1", 2, 2, 1));
@@ -26,7 +26,7 @@ public sealed class LinearizabilityCheckTests
     }
 
     [Fact]
-    public void A_read_beside_a_write_may_see_it_or_not()
+    public void A_read_may_or_may_not_see_a_concurrent_write()
     {
         Put("a", "1", 10, 100, revision: 2);
         Get("a", 20, 30, revision: 1, found: null);
@@ -75,7 +75,7 @@ public sealed class LinearizabilityCheckTests
     }
 
     [Fact]
-    public void A_write_whose_revision_went_to_another_is_found()
+    public void Two_writes_with_the_same_revision_are_detected()
     {
         Put("a", "1", 10, 20, revision: 2);
         Put("b", "2", 15, 25, revision: 2);
@@ -134,7 +134,7 @@ public sealed class LinearizabilityCheckTests
     }
 
     [Fact]
-    public void A_value_that_nobody_put_is_found()
+    public void A_value_that_was_never_written_is_detected()
     {
         Unanswered(Request.Put("a", "1"), 10);
         Get("a", 30, 40, revision: 2, new StoredValue("phantom", 2, 2, 1));
@@ -143,7 +143,7 @@ public sealed class LinearizabilityCheckTests
     }
 
     [Fact]
-    public void What_a_refused_transaction_would_have_put_may_not_be_read()
+    public void Reading_a_put_from_a_failed_transaction_is_detected()
     {
         Put("a", "1", 10, 20, revision: 2);
         Answered(
@@ -159,7 +159,7 @@ public sealed class LinearizabilityCheckTests
     }
 
     [Fact]
-    public void What_was_refused_may_not_be_read()
+    public void Reading_a_rejected_write_is_detected()
     {
         Operation refused = _history.Call(1, Request.Put("a", "1"), 10);
         _history.Refuse(refused, 20);
@@ -195,7 +195,7 @@ public sealed class LinearizabilityCheckTests
     }
 
     [Fact]
-    public void The_past_stays_as_it_was()
+    public void A_wrong_historical_read_is_detected()
     {
         Put("a", "1", 10, 20, revision: 2);
         Put("a", "2", 30, 40, revision: 3);
@@ -207,7 +207,7 @@ public sealed class LinearizabilityCheckTests
     }
 
     [Fact]
-    public void What_a_watcher_saw_must_be_what_happened()
+    public void Watch_events_must_match_the_history()
     {
         Put("a", "1", 10, 20, revision: 2);
         Unanswered(Request.Put("b", "2"), 30);
@@ -235,7 +235,7 @@ public sealed class LinearizabilityCheckTests
     }
 
     [Fact]
-    public void A_choice_that_turns_out_wrong_is_taken_back()
+    public void The_checker_backtracks_from_a_wrong_choice()
     {
         // The delete must be revision 3 and the second put revision 4, although other requests seem to fit at first.
         Put("a", "1", 10, 20, revision: 2);

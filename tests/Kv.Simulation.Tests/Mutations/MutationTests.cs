@@ -9,7 +9,7 @@ public sealed class MutationTests
     private const int RulesMin = 19;
 
     [Fact]
-    public void Each_patch_fits_the_source()
+    public void Each_patch_applies_to_the_source()
     {
         string[] patches = Directory.GetFiles(Folder(), "*.patch");
 

@@ -3,7 +3,7 @@ using Kv.Storage;
 namespace Kv.Simulation.Tests.World;
 
 /// <summary>A simulated lane. It runs posted work in order, with a short delay before each item.</summary>
-internal sealed class SimulatedLane(Process process, Pace pace) : ILane
+internal sealed class SimulatedLane(Process process, RandomLatency pace) : ILane
 {
     private readonly Queue<Action> _waiting = new();
     private bool _isBusy;

@@ -80,7 +80,7 @@ internal sealed class Evidence
 
     /// <summary>Returns a string shared by interchangeable requests, such as puts to the same key whose values were
     /// never observed. Returns null if the request is unique.</summary>
-    public string? LikenessOf(Request request) => (request.If.Count, request.Then) switch
+    public string? EquivalenceKeyOf(Request request) => (request.If.Count, request.Then) switch
     {
         (0, [Step.Delete delete]) => $"delete {delete.Key}",
         (0, [Step.Put put]) when !_mentioned.Contains(put.Value) => $"put {put.Key} {put.Lease}",

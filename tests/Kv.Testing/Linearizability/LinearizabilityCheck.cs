@@ -120,7 +120,7 @@ public sealed class LinearizabilityCheck
                 continue;
             }
 
-            if (_evidence.LikenessOf(candidate.Operation.Request) is { } likeness && !gap.Tried.Add(likeness))
+            if (_evidence.EquivalenceKeyOf(candidate.Operation.Request) is { } likeness && !gap.Tried.Add(likeness))
                 continue;
             if (Try(gap, candidate) is not { } mismatch)
                 return true;

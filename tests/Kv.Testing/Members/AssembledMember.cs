@@ -19,7 +19,7 @@ public sealed class AssembledMember : IDisposable
     {
         Id = new NodeId(opened.Contents.Metadata.NodeId);
         _log = opened.Writer;
-        Store = WholeStore.Open(backend, plan.Lanes.Compaction, new NoTokens(), plan.LeaseTtlMin);
+        Store = TestStoreFactory.Open(backend, plan.Lanes.Compaction, new NoTokens(), plan.LeaseTtlMin);
         Watches = new WatchHub(
             Store.Kv,
             plan.Lanes.Watch,
@@ -27,10 +27,10 @@ public sealed class AssembledMember : IDisposable
             WatchLimits.Default,
             plan.Random);
         Store.Kv.Changes = Watches;
-        LeaseClock = new LeaseClock(Store.Leases, plan.Time, new LeaseClockOptions());
+        LeaseExpiryTracker = new LeaseExpiryTracker(Store.Leases, plan.Time, new LeaseExpiryOptions());
 
         var snapshots = new SnapshotFiles(disk, plan.Files);
-        ILog log = plan.Lanes.Log(new TurnWriter(opened.Writer, snapshots), Inbox);
+        ILog log = plan.Lanes.Log(new RaftBatchWriter(opened.Writer, snapshots), Inbox);
         var checkpoints = new Checkpoints(snapshots, Store, log, Inbox, plan.Checkpoints);
         checkpoints.StartFrom(opened.Contents.From.Index);
         IStateMachine store = new EntryApplier(
@@ -63,7 +63,7 @@ public sealed class AssembledMember : IDisposable
 
     public WatchHub Watches { get; }
 
-    public LeaseClock LeaseClock { get; }
+    public LeaseExpiryTracker LeaseExpiryTracker { get; }
 
     public RequestIds Ids { get; }
 

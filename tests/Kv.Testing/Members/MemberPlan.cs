@@ -54,4 +54,4 @@ public sealed record MemberPlan(ulong Id, IReadOnlyList<ClusterMember> Founders)
 /// <summary>The lanes that run a member's work.</summary>
 /// <param name="Log">Creates the lane that owns the write-ahead log.</param>
 public sealed record MemberLanes(
-    ILane Apply, ILane Commit, ILane Compaction, ILane Watch, Func<TurnWriter, Inbox, ILog> Log);
+    ILane Apply, ILane Commit, ILane Compaction, ILane Watch, Func<RaftBatchWriter, Inbox, ILog> Log);

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace Kv.Testing;
 
 /// <summary>How the test collector responds to requests.</summary>
-public enum CollectorMood
+public enum CollectorBehavior
 {
     /// <summary>Accepts requests.</summary>
     Taking,
@@ -23,7 +23,7 @@ public sealed class OtlpCollector : IAsyncDisposable
 
     private readonly Lock _gate = new();
     private readonly HttpListener _listener = new();
-    private readonly CollectorMood _mood;
+    private readonly CollectorBehavior _mood;
     private readonly List<CollectedSpan> _spans = [];
     private readonly List<CollectedPoint> _points = [];
     private readonly List<byte[]> _bodies = [];
@@ -31,7 +31,7 @@ public sealed class OtlpCollector : IAsyncDisposable
     private readonly Task _serving;
     private TaskCompletionSource _news = NewNews();
 
-    private OtlpCollector(string address, CollectorMood mood)
+    private OtlpCollector(string address, CollectorBehavior mood)
     {
         _mood = mood;
         Url = new Uri($"http://{address}/");
@@ -82,7 +82,7 @@ public sealed class OtlpCollector : IAsyncDisposable
     }
 
     /// <param name="address">The listen address as "host:port", or null for a free one.</param>
-    public static OtlpCollector Start(CollectorMood mood = CollectorMood.Taking, string? address = null) =>
+    public static OtlpCollector Start(CollectorBehavior mood = CollectorBehavior.Taking, string? address = null) =>
         new(address ?? FreeAddress(), mood);
 
     /// <summary>Returns an address with no listener.</summary>
@@ -167,9 +167,9 @@ public sealed class OtlpCollector : IAsyncDisposable
         using var body = new MemoryStream();
         await context.Request.InputStream.CopyToAsync(body);
         Keep(context.Request, body.ToArray());
-        if (_mood == CollectorMood.Hanging)
+        if (_mood == CollectorBehavior.Hanging)
             return; // leave the request open without a response
-        context.Response.StatusCode = _mood == CollectorMood.Failing ? 500 : 200;
+        context.Response.StatusCode = _mood == CollectorBehavior.Failing ? 500 : 200;
         context.Response.Close();
     }
 

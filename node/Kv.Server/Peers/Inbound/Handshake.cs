@@ -12,7 +12,7 @@ internal sealed class Handshake(IPeerMember member, PeerTransport transport, ILo
 {
     /// <summary>Returns false if the request is rejected. If a version cannot be parsed, it closes the connection
     /// instead of returning an error response, as etcd does.</summary>
-    public bool TryPass(PlainHttpCall call, out PlainAnswer? refusal)
+    public bool TryPass(PlainHttpCall call, out PlainResponse? refusal)
     {
         IHeaderDictionary headers = call.RequestHeaders;
         refusal = null;
@@ -21,13 +21,13 @@ internal sealed class Handshake(IPeerMember member, PeerTransport transport, ILo
         string from = headers[PeerHeaders.From].ToString();
         switch (PeerHeaders.Check(headers, member.ClusterId, own))
         {
-            case PeerFit.Fits:
+            case PeerCompatibility.Fits:
                 return true;
-            case PeerFit.WrongVersion:
+            case PeerCompatibility.WrongVersion:
                 PeerLog.RejectedVersion(log, member.Id, from, headers[PeerHeaders.Version].ToString());
                 refusal = Refuse(PeerHeaders.IncompatibleVersion);
                 return false;
-            case PeerFit.WrongCluster:
+            case PeerCompatibility.WrongCluster:
                 PeerLog.RejectedCluster(
                     log,
                     member.Id,
@@ -43,19 +43,19 @@ internal sealed class Handshake(IPeerMember member, PeerTransport transport, ILo
     }
 
     /// <summary>Registers an unknown sender's URLs so that this member can reply to it.</summary>
-    public void Meet(PlainHttpCall call)
+    public void RegisterSender(PlainHttpCall call)
     {
         if (PeerHeaders.TryParseId(call.RequestHeaders[PeerHeaders.From].ToString(), out NodeId from))
-            Meet(call, from);
+            RegisterSender(call, from);
     }
 
-    public void Meet(PlainHttpCall call, NodeId from)
+    public void RegisterSender(PlainHttpCall call, NodeId from)
     {
         string urls = call.RequestHeaders[PeerHeaders.PeerUrls].ToString();
         if (urls.Length > 0)
             transport.AddRemote(from, urls.Split(','));
     }
 
-    private static PlainAnswer Refuse(string text) =>
-        PlainAnswer.Refuse(StatusCodes.Status412PreconditionFailed, text);
+    private static PlainResponse Refuse(string text) =>
+        PlainResponse.Refuse(StatusCodes.Status412PreconditionFailed, text);
 }

@@ -15,19 +15,19 @@ internal sealed class Peer : IAsyncDisposable
     private readonly PeerScope _scope;
     private readonly StreamSender _appends;
     private readonly StreamSender _messages;
-    private readonly MessagePosts _posts;
-    private readonly SnapshotPosts _snapshots;
+    private readonly PipelineSender _posts;
+    private readonly PeerSnapshotSender _snapshots;
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationToken _stopped;
     private readonly Task _running;
 
-    public Peer(PeerScope scope, SlotCount snapshotSlots)
+    public Peer(PeerScope scope, ConcurrencyLimit snapshotSlots)
     {
         _scope = scope;
         _appends = new StreamSender(scope, StreamKind.Appends);
         _messages = new StreamSender(scope, StreamKind.Messages);
-        _posts = new MessagePosts(scope);
-        _snapshots = new SnapshotPosts(scope, snapshotSlots);
+        _posts = new PipelineSender(scope);
+        _snapshots = new PeerSnapshotSender(scope, snapshotSlots);
         _stopped = _stop.Token;
         _running = Task.WhenAll(
             Task.Run(() => new StreamReceiver(scope, StreamKind.Appends).RunAsync(_stopped)),

@@ -28,14 +28,14 @@ internal sealed class PeerHttp : IDisposable
     /// <summary>Creates a request with this member's identity headers.</summary>
     public HttpRequestMessage Create(HttpMethod method, Uri peer, string path)
     {
-        HttpRequestMessage request = CreateNameless(method, peer, path);
+        HttpRequestMessage request = CreateAnonymous(method, peer, path);
         foreach ((string name, string value) in _identity)
             request.Headers.TryAddWithoutValidation(name, value);
         return request;
     }
 
     /// <summary>Creates a request without identity headers.</summary>
-    public static HttpRequestMessage CreateNameless(HttpMethod method, Uri peer, string path) =>
+    public static HttpRequestMessage CreateAnonymous(HttpMethod method, Uri peer, string path) =>
         new(method, new Uri(peer, path))
         {
             Version = HttpVersion.Version11,

@@ -8,14 +8,14 @@ namespace Kv.Server.Peers.Outbound;
 internal sealed class Remote : IAsyncDisposable
 {
     private readonly PeerScope _scope;
-    private readonly MessagePosts _posts;
+    private readonly PipelineSender _posts;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
 
     public Remote(PeerScope scope)
     {
         _scope = scope;
-        _posts = new MessagePosts(scope);
+        _posts = new PipelineSender(scope);
         _running = Task.Run(() => _posts.RunAsync(_stop.Token));
     }
 

@@ -43,7 +43,7 @@ internal sealed class RoundTripProbe(PeerScope peer)
     {
         if (peer.Urls.Pick() is not { } url)
             return;
-        using HttpRequestMessage request = PeerHttp.CreateNameless(HttpMethod.Get, url, Path);
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, url, Path);
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
         patience.CancelAfter(peer.Options.ProbeInterval);
         long begin = _time.GetTimestamp();

@@ -9,7 +9,7 @@ using Kv.Server.Peers.Wire;
 namespace Kv.Server.Peers.Outbound;
 
 /// <summary>Dials one of a peer's streams, reads its messages, and reconnects when the stream ends.</summary>
-internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatchedLink
+internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitoredLink
 {
     private const int BufferBytes = 64 * 1024;
 
@@ -30,7 +30,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatched
             {
                 await DialAndReceiveAsync(stop);
             }
-            catch (Exception fault) when (IsOfNetwork(fault))
+            catch (Exception fault) when (IsNetworkError(fault))
             {
                 PeerLog.FailedToDial(peer.Log, kind.Name, peer.Id, fault.Message);
                 if (fault.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
@@ -67,7 +67,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatched
         {
             end = await ReceiveAsync(await response.Content.ReadAsStreamAsync(stop), stop);
         }
-        catch (Exception fault) when (IsOfNetwork(fault))
+        catch (Exception fault) when (IsNetworkError(fault))
         {
             end = fault.Message;
         }
@@ -79,7 +79,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatched
         }
     }
 
-    private static bool IsOfNetwork(Exception fault) =>
+    private static bool IsNetworkError(Exception fault) =>
         fault is IOException or HttpRequestException or OperationCanceledException;
 
     private async Task<HttpResponseMessage> DialAsync(Uri url, CancellationToken stop)
@@ -119,7 +119,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IWatched
             case HttpStatusCode.NotFound:
                 return $"peer {peer.Id} failed to find local node {peer.Transport.Member.Id}";
             default:
-                string body = await PeerAnswers.ReadErrorAsync(response, cancelled);
+                string body = await PeerResponseReader.ReadErrorAsync(response, cancelled);
                 return $"unhandled http status {(int)response.StatusCode}: {body}";
         }
     }

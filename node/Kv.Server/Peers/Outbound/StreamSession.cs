@@ -7,7 +7,7 @@ namespace Kv.Server.Peers.Outbound;
 /// <summary>One connection of an outgoing stream. It writes queued messages in batches and flushes once per batch.
 /// </summary>
 /// <param name="abort">Aborts the connection, which ends a blocked write.</param>
-internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abort) : IWatchedLink
+internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abort) : IMonitoredLink
 {
     // A large batch is flushed early after this many bytes.
     private const long UnflushedBytesMax = 256 * 1024;
@@ -70,7 +70,7 @@ internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abor
         _ticks++;
         if (since != 0 && _time.GetElapsedTime(since) > peer.Options.WriteTimeout)
             Close("timed out writing to the peer");
-        else if (_ticks % LinkWatch.HeartbeatTicks == 0)
+        else if (_ticks % LinkMonitor.HeartbeatTicks == 0)
             _queue.AskHeartbeat();
     }
 

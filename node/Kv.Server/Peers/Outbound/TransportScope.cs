@@ -16,9 +16,9 @@ internal sealed class TransportScope(IPeerMember member, PeerTransportOptions op
 
     public PeerHttp Http { get; } = new(member, options);
 
-    public MessageIntake Intake { get; } = new(member, options.Observer);
+    public InboundMessageFilter Intake { get; } = new(member, options.Observer);
 
-    public LinkWatch Watch { get; } = new(options.ReadTimeout, options.Time);
+    public LinkMonitor Watch { get; } = new(options.ReadTimeout, options.Time);
 
     /// <summary>Called when a peer responds that this member was removed from the cluster.</summary>
     public void OnRemoved(NodeId peer)

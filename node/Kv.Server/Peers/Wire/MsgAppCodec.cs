@@ -20,7 +20,7 @@ namespace Kv.Server.Peers.Wire;
 internal sealed class MsgAppEncoder(MessageStyle style) : IStreamEncoder
 {
     private readonly RaftMessageEncoder _messages = new(style);
-    private AppendPlace _place;
+    private AppendPosition _place;
 
     public long Write(IBufferWriter<byte> output, Message message)
     {
@@ -30,7 +30,7 @@ internal sealed class MsgAppEncoder(MessageStyle style) : IStreamEncoder
         else
             WriteFull(ref wire, message);
         wire.Flush();
-        _place.MoveBehind(message);
+        _place.AdvancePast(message);
         return wire.Count;
     }
 
@@ -70,7 +70,7 @@ internal sealed class MsgAppDecoder(NodeId local, NodeId remote) : IStreamDecode
 {
     private const int HeadBytes = 1 + sizeof(ulong);
 
-    private AppendPlace _place;
+    private AppendPosition _place;
 
     // Scan progress within an incomplete frame, so that a large frame is not rescanned each time more data arrives.
     private long _scannedBytes;
@@ -110,7 +110,7 @@ internal sealed class MsgAppDecoder(NodeId local, NodeId remote) : IStreamDecode
         message = RaftMessageDecoder.TryDecode(frame);
         if (message is null)
             return FrameOutcome.Malformed;
-        _place.MoveBehind(message);
+        _place.AdvancePast(message);
         received = received.Slice(reader.Position);
         return FrameOutcome.Taken;
     }
@@ -136,7 +136,7 @@ internal sealed class MsgAppDecoder(NodeId local, NodeId remote) : IStreamDecode
             return FrameOutcome.Malformed;
 
         message = _place.ToAppend(remote, local, entries, unchecked((ulong)commit));
-        _place.MoveBehind(message);
+        _place.AdvancePast(message);
         received = received.Slice(reader.Position);
         _scannedBytes = 0;
         _scannedEntries = 0;
@@ -198,7 +198,7 @@ internal static class MsgAppFrame
 }
 
 /// <summary>The term and index at which a stream's last append ended. Both sender and receiver track it.</summary>
-internal struct AppendPlace
+internal struct AppendPosition
 {
     private ulong _term;
     private ulong _index;
@@ -220,7 +220,7 @@ internal struct AppendPlace
         Commit = commit,
     };
 
-    public void MoveBehind(Message append)
+    public void AdvancePast(Message append)
     {
         if (IsContinuedBy(append))
         {

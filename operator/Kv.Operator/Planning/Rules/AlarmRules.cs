@@ -7,15 +7,15 @@ public static class AlarmRules
     private const double RoomFrom = 0.9;
 
     /// <summary>Replaces a corrupt member immediately, because any of its responses may be wrong.</summary>
-    public static ClusterAction? ReplaceCorrupt(Scene scene)
+    public static ClusterAction? ReplaceCorrupt(PlanContext scene)
     {
-        foreach (AlarmFound alarm in scene.Found.Alarms.Where(alarm => alarm.Kind == AlarmKind.Corrupt))
+        foreach (ObservedAlarm alarm in scene.Observed.Alarms.Where(alarm => alarm.Kind == AlarmKind.Corrupt))
         {
-            MemberEntry? entry = scene.Found.Members!.FirstOrDefault(entry => entry.Id == alarm.MemberId);
+            MemberEntry? entry = scene.Observed.Members!.FirstOrDefault(entry => entry.Id == alarm.MemberId);
             if (entry is null)
                 return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "The corrupt member has been removed.");
 
-            MemberScene? member = scene.Members.FirstOrDefault(member => member.Entry == entry);
+            MemberContext? member = scene.Members.FirstOrDefault(member => member.Entry == entry);
             if (member is null || member.Record.Phase == MemberPhase.Replacing)
                 continue; // unmanaged, or already being replaced
 
@@ -33,31 +33,32 @@ public static class AlarmRules
 
     /// <summary>Compacts, defragments one member at a time (leader last), and disarms the alarm once all have free
     /// space. If that is not enough, later rules still run, so that a larger quota or volume can be applied.</summary>
-    public static ClusterAction? MakeRoom(Scene scene)
+    public static ClusterAction? ReclaimSpace(PlanContext scene)
     {
         if (!scene.HasAlarm(AlarmKind.NoSpace))
             return null;
         if (scene.IsAdopting && scene.Others.Any())
             return null; // the original owner may still need the history
 
-        bool isRoomy = scene.Found.Members!.All(entry => scene.AnswerOf(entry) is { } answer && HasRoom(scene, answer));
+        bool isRoomy =
+            scene.Observed.Members!.All(entry => scene.AnswerOf(entry) is { } answer && HasRoom(scene, answer));
         if (isRoomy && scene.Ready.Any(member => member.IsOutdated))
             return null; // some members may not run with the new quota yet
         if (isRoomy)
         {
-            AlarmFound alarm = scene.Found.Alarms.First(alarm => alarm.Kind == AlarmKind.NoSpace);
+            ObservedAlarm alarm = scene.Observed.Alarms.First(alarm => alarm.Kind == AlarmKind.NoSpace);
             return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "All databases are below the quota again.");
         }
 
-        DateTimeOffset? compacted = scene.Found.Record.CompactedAt;
-        if (compacted is null || scene.Now - compacted >= scene.Wanted.Times.BetweenSpaceRecoveries)
+        DateTimeOffset? compacted = scene.Observed.Record.CompactedAt;
+        if (compacted is null || scene.Now - compacted >= scene.Desired.Times.BetweenSpaceRecoveries)
         {
-            bool hasJustFailed = scene.Found.CompactionFailure is { } failure &&
-                scene.Now - failure.At < scene.Wanted.Times.BetweenCompactions;
+            bool hasJustFailed = scene.Observed.CompactionFailure is { } failure &&
+                scene.Now - failure.At < scene.Desired.Times.BetweenCompactions;
             return hasJustFailed ? null : new ClusterAction.Compact("The database has reached its quota.");
         }
 
-        MemberScene? next = scene.Voters
+        MemberContext? next = scene.Voters
             .Where(member => member.IsHealthy && !(member.Record.DefragmentedAt >= compacted))
             .OrderBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
             .FirstOrDefault();
@@ -67,20 +68,20 @@ public static class AlarmRules
     }
 
     /// <summary>Reports a NOSPACE alarm that the operator could not clear.</summary>
-    public static ClusterAction? ReportFull(Scene scene)
+    public static ClusterAction? ReportFull(PlanContext scene)
     {
         if (!scene.HasAlarm(AlarmKind.NoSpace))
             return null;
         string text = scene.IsAdopting && scene.Others.Any()
             ? "The original etcd members are still in the cluster, so the operator does not free space. " +
                 "Compact, defragment and disarm the alarm with etcdctl."
-            : scene.Found.CompactionFailure is { } failure
+            : scene.Observed.CompactionFailure is { } failure
                 ? $"Compaction failed and will be retried: {failure.Why}"
                 : "Compaction did not free enough space. " +
                     "Delete keys, or raise spec.storage.quota and, if necessary, spec.storage.size.";
         return new ClusterAction.Blocked(Obstacle.StoreFull, "The database has reached its quota. " + text);
     }
 
-    private static bool HasRoom(Scene scene, MemberAnswer answer) =>
-        answer.StoreBytes < scene.Wanted.QuotaBytes * RoomFrom;
+    private static bool HasRoom(PlanContext scene, ObservedMemberStatus answer) =>
+        answer.StoreBytes < scene.Desired.QuotaBytes * RoomFrom;
 }

@@ -4,17 +4,17 @@ namespace Kv.Operator.Planning.Rules;
 /// caught up. A learner does not affect the quorum while it copies the data.</summary>
 public static class JoiningRules
 {
-    private const int LooksWanted = 2;
+    private const int ObservationsRequired = 2;
 
-    public static ClusterAction? Continue(Scene scene)
+    public static ClusterAction? Continue(PlanContext scene)
     {
-        MemberScene? member = scene.Members.FirstOrDefault(member => member.Record.Phase == MemberPhase.Joining);
+        MemberContext? member = scene.Members.FirstOrDefault(member => member.Record.Phase == MemberPhase.Joining);
         if (member is null)
             return null;
         if (scene.IsAdopting && member is { IsVoter: false, Volume: { } volume } &&
             VolumeRules.HasWrongClass(scene, volume))
         {
-            return GiveUp(member, "The storage class was changed before it joined.");
+            return AbortJoin(member, "The storage class was changed before it joined.");
         }
 
         if (member.Entry is null)
@@ -22,15 +22,15 @@ public static class JoiningRules
 
         bool lostData = member.HadData && (member.Volume is null || member.Volume.IsLost);
         if (lostData)
-            return GiveUp(member, "It lost its data before it finished joining.");
+            return AbortJoin(member, "It lost its data before it finished joining.");
 
         // Check the deadlines before any wait: a pod on a lost node never terminates, and a learner blocks other
         // repairs.
-        bool isLate = member.IsLearner && scene.Now - member.Record.Since >= scene.Wanted.Times.LearnerDeadline;
+        bool isLate = member.IsLearner && scene.Now - member.Record.Since >= scene.Desired.Times.LearnerDeadline;
         if (isLate && !HasCaughtUp(scene, member))
-            return GiveUp(member, "It did not catch up with the leader in time.");
+            return AbortJoin(member, "It did not catch up with the leader in time.");
         if (member is { IsLearner: true, HasNodeTimedOut: true } && !HasCaughtUp(scene, member))
-            return GiveUp(member, "Its node went down before it finished joining.");
+            return AbortJoin(member, "Its node went down before it finished joining.");
 
         if (member.Volume is null)
             return new ClusterAction.CreateVolume(member.Name, "The member is new.");
@@ -43,9 +43,9 @@ public static class JoiningRules
         return Pod(scene, member) ?? (member.IsLearner ? Learner(scene, member) : Voter(scene, member));
     }
 
-    public static ClusterAction? OpenToClients(Scene scene)
+    public static ClusterAction? OpenToClients(PlanContext scene)
     {
-        foreach (MemberScene member in scene.Members)
+        foreach (MemberContext member in scene.Members)
         {
             bool isClosed = member is { Record.Phase: MemberPhase.Ready, IsHealthy: true } &&
                 member.Pod is { IsTerminating: false, IsOpenToClients: false };
@@ -58,15 +58,15 @@ public static class JoiningRules
 
     /// <summary>A member can answer the operator while its pod is unready, but then the client Service omits it.
     /// </summary>
-    public static ClusterAction? AwaitReadiness(Scene scene) =>
+    public static ClusterAction? AwaitReadiness(PlanContext scene) =>
         scene.Ready.FirstOrDefault(member => member.Pod is { ReadySince: null }) is { } member
-            ? scene.Wait($"pod {member.Name} to become ready and join the client Service{member.TroubleSuffix}")
+            ? scene.Wait($"pod {member.Name} to become ready and join the client Service{member.ProblemSuffix}")
             : null;
 
     /// <summary>Reports why a joining member is waiting, if no other rule found anything to fix.</summary>
-    public static ClusterAction? AwaitCalm(Scene scene)
+    public static ClusterAction? AwaitJoin(PlanContext scene)
     {
-        MemberScene? member = scene.Members.FirstOrDefault(member => member.Record.Phase == MemberPhase.Joining);
+        MemberContext? member = scene.Members.FirstOrDefault(member => member.Record.Phase == MemberPhase.Joining);
         return member switch
         {
             null => null,
@@ -82,16 +82,16 @@ public static class JoiningRules
 
     /// <summary>Adds the member as a learner. Returns null if another problem must be fixed first, so that later rules
     /// can fix it.</summary>
-    private static ClusterAction? BeforeAdding(Scene scene, MemberScene member)
+    private static ClusterAction? BeforeAdding(PlanContext scene, MemberContext member)
     {
         // The member list is authoritative. A marked volume without an entry means that the member was removed
         // externally, so its data is unusable.
         bool wasTakenOut = member.Volume is { MarkedFor: not 0 };
         if (wasTakenOut)
-            return GiveUp(member, "It was removed from the member list while it was joining.");
+            return AbortJoin(member, "It was removed from the member list while it was joining.");
 
         if (IsTooMany(scene))
-            return GiveUp(member, "It is no longer needed to reach spec.replicas.");
+            return AbortJoin(member, "It is no longer needed to reach spec.replicas.");
 
         if (member.Pod is { IsTerminating: true })
             return null;
@@ -104,12 +104,12 @@ public static class JoiningRules
         if (member.Volume is null)
             return new ClusterAction.CreateVolume(member.Name, "The member is new.");
 
-        bool isCalm = scene.Learner is null && scene.Quorum.IsWhole && scene.DoViewsAgree &&
+        bool isCalm = scene.Learner is null && scene.Quorum.AreAllHealthy && scene.DoViewsAgree &&
             !scene.HasAlarm(AlarmKind.Corrupt);
         return isCalm ? new ClusterAction.AddLearner(member.Name, member.Record.Reason) : null;
     }
 
-    private static ClusterAction? Pod(Scene scene, MemberScene member)
+    private static ClusterAction? Pod(PlanContext scene, MemberContext member)
     {
         bool isFirstStart = !member.HadData && member.Volume!.MarkedFor == 0;
         if (member.Pod is null)
@@ -132,7 +132,7 @@ public static class JoiningRules
             : null;
     }
 
-    private static ClusterAction? Learner(Scene scene, MemberScene member)
+    private static ClusterAction? Learner(PlanContext scene, MemberContext member)
     {
         if (IsTooMany(scene))
         {
@@ -148,15 +148,16 @@ public static class JoiningRules
                 return Promote(scene, member);
         }
 
-        return scene.Wait($"{member.Name} to catch up with the leader{member.TroubleSuffix}");
+        return scene.Wait($"{member.Name} to catch up with the leader{member.ProblemSuffix}");
     }
 
-    private static bool HasCaughtUp(Scene scene, MemberScene member) =>
-        member.Answer is { CaughtUpLooks: >= LooksWanted } answer && IsOfThisCluster(scene, member, answer);
+    private static bool HasCaughtUp(PlanContext scene, MemberContext member) =>
+        member.Answer is { CaughtUpObservations: >= ObservationsRequired } answer &&
+        IsOfThisCluster(scene, member, answer);
 
     /// <summary>Promotion may raise the quorum size, so enough voters must be healthy, counting the new one. Returns
     /// null while a voter disagrees about the membership, so that the repair rules can handle that voter.</summary>
-    private static ClusterAction? Promote(Scene scene, MemberScene member)
+    private static ClusterAction? Promote(PlanContext scene, MemberContext member)
     {
         if (!scene.DoViewsAgree)
             return null;
@@ -167,7 +168,7 @@ public static class JoiningRules
             : scene.Wait("more voters to become healthy");
     }
 
-    private static ClusterAction? Voter(Scene scene, MemberScene member)
+    private static ClusterAction? Voter(PlanContext scene, MemberContext member)
     {
         if (member.Answer is not { } answer || !IsOfThisCluster(scene, member, answer))
         {
@@ -181,20 +182,20 @@ public static class JoiningRules
         return (ClusterAction?)Mark(scene, member) ?? Finish(member);
     }
 
-    private static ClusterAction.EnterPhase Finish(MemberScene member) =>
+    private static ClusterAction.EnterPhase Finish(MemberContext member) =>
         new(member.Name, MemberPhase.Ready, "It joined as a voter.") { IsEndOfJoining = true };
 
-    private static ClusterAction.MarkVolume? Mark(Scene scene, MemberScene member) =>
+    private static ClusterAction.MarkVolume? Mark(PlanContext scene, MemberContext member) =>
         member.Volume!.MarkedFor == 0
             ? new ClusterAction.MarkVolume(
-                member.Name, member.Volume.Uid, scene.Found.Record.ClusterId, "It now holds the cluster's data.")
+                member.Name, member.Volume.Uid, scene.Observed.Record.ClusterId, "It now holds the cluster's data.")
             : null;
 
-    private static bool IsTooMany(Scene scene) => scene.StayingCount > scene.Wanted.Replicas;
+    private static bool IsTooMany(PlanContext scene) => scene.StayingCount > scene.Desired.Replicas;
 
-    private static bool IsOfThisCluster(Scene scene, MemberScene member, MemberAnswer answer) =>
-        answer.ClusterId == scene.Found.Record.ClusterId && answer.Id == member.Entry!.Id;
+    private static bool IsOfThisCluster(PlanContext scene, MemberContext member, ObservedMemberStatus answer) =>
+        answer.ClusterId == scene.Observed.Record.ClusterId && answer.Id == member.Entry!.Id;
 
-    private static ClusterAction.EnterPhase GiveUp(MemberScene member, string why) =>
+    private static ClusterAction.EnterPhase AbortJoin(MemberContext member, string why) =>
         new(member.Name, MemberPhase.Replacing, why);
 }

@@ -4,11 +4,11 @@ namespace Kv.Operator.Planning.Rules;
 /// come back, quorum returns without intervention.</summary>
 public static class QuorumRules
 {
-    public static ClusterAction? ReportLostData(Scene scene)
+    public static ClusterAction? ReportLostData(PlanContext scene)
     {
-        MemberScene[] had = [.. scene.Members.Where(member => member.HadData)];
+        MemberContext[] had = [.. scene.Members.Where(member => member.HadData)];
         bool isLost = had.Length > 0 && had.All(member => !member.HasData) &&
-            scene.Found.Volumes.All(volume => volume.IsRetained || volume.MarkedFor == 0 || volume.IsLost) &&
+            scene.Observed.Volumes.All(volume => volume.IsRetained || volume.MarkedFor == 0 || volume.IsLost) &&
             !scene.Quorum.Holds;
         return !isLost
             ? null
@@ -18,12 +18,12 @@ public static class QuorumRules
                 "Recover the cluster from a snapshot with the kvoperator.io/recover annotation.");
     }
 
-    public static ClusterAction? WaitForQuorum(Scene scene)
+    public static ClusterAction? WaitForQuorum(PlanContext scene)
     {
         if (scene.Quorum.Holds)
             return null;
 
-        if (scene.HasAlarm(AlarmKind.Corrupt) && scene.Found.Members is not null)
+        if (scene.HasAlarm(AlarmKind.Corrupt) && scene.Observed.Members is not null)
         {
             return new ClusterAction.Blocked(
                 Obstacle.Corrupt,
@@ -39,8 +39,8 @@ public static class QuorumRules
             ", ", scene.Members.Where(member => !member.IsHealthy && member.Record.Phase != MemberPhase.Joining)
                 .Select(member => member.Name + Trouble(member)));
         string text = missing.Length == 0 ? "" : $". Unavailable members: {missing}";
-        bool isLost = scene.Found.Record.QuorumLostSince is { } since &&
-            scene.Now - since >= scene.Wanted.Times.QuorumLostAfter;
+        bool isLost = scene.Observed.Record.QuorumLostSince is { } since &&
+            scene.Now - since >= scene.Desired.Times.QuorumLostAfter;
         return isLost
             ? new ClusterAction.Blocked(
                 Obstacle.QuorumLost,
@@ -49,11 +49,11 @@ public static class QuorumRules
             : scene.Wait($"a quorum of voters{text}");
     }
 
-    private static string Trouble(MemberScene member) => member switch
+    private static string Trouble(MemberContext member) => member switch
     {
         { HasVolume: false } => " (its volume is lost)",
         { Pod: null } => " (it has no pod)",
-        { Pod.TroubleText.Length: > 0 } => $" ({member.Pod.TroubleText})",
+        { Pod.ProblemText.Length: > 0 } => $" ({member.Pod.ProblemText})",
         { Answer: null } => " (it does not respond)",
         { Answer.LeaderId: 0 } => " (it has no leader)",
         _ => "",

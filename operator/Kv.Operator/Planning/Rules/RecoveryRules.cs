@@ -7,9 +7,9 @@ namespace Kv.Operator.Planning.Rules;
 /// deleted.</summary>
 public static class RecoveryRules
 {
-    public static ClusterAction? Recover(Scene scene)
+    public static ClusterAction? Recover(PlanContext scene)
     {
-        if (scene.Found.Record.Recovery is not { } recovery)
+        if (scene.Observed.Record.Recovery is not { } recovery)
             return IsWanted(scene) ? Begin(scene) : null;
 
         if (IsAnotherWanted(scene, recovery))
@@ -28,30 +28,30 @@ public static class RecoveryRules
 
     /// <summary>Reports an invalid recovery request. Runs after the rules that can restore quorum automatically.
     /// </summary>
-    public static ClusterAction? RefuseRequest(Scene scene) =>
-        scene.Found.Record.Recovery is null && !scene.Quorum.Holds && ProblemOf(scene) is { } problem
+    public static ClusterAction? RefuseRequest(PlanContext scene) =>
+        scene.Observed.Record.Recovery is null && !scene.Quorum.Holds && ProblemOf(scene) is { } problem
             ? new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem)
             : null;
 
     /// <summary>Reports a recovery request on a cluster that has quorum. Runs only when there is nothing else to do.
     /// </summary>
-    public static ClusterAction? RefuseNeedless(Scene scene) => scene.Wanted.Recovery is { } request
+    public static ClusterAction? RefuseUnneeded(PlanContext scene) => scene.Desired.Recovery is { } request
         ? new ClusterAction.Blocked(
             Obstacle.RecoveryRefused,
             request.Problem
                 ?? "The cluster has quorum and needs no recovery. Remove the kvoperator.io/recover annotation.")
         : null;
 
-    private static bool IsWanted(Scene scene) =>
-        scene is { HasFormed: true, Quorum.Holds: false, Wanted.Recovery: not null } &&
-        scene.Found.Record.QuorumLostSince is { } since &&
-        scene.Now - since >= scene.Wanted.Times.QuorumLostAfter && ProblemOf(scene) is null;
+    private static bool IsWanted(PlanContext scene) =>
+        scene is { HasFormed: true, Quorum.Holds: false, Desired.Recovery: not null } &&
+        scene.Observed.Record.QuorumLostSince is { } since &&
+        scene.Now - since >= scene.Desired.Times.QuorumLostAfter && ProblemOf(scene) is null;
 
     /// <summary>A recovery that can no longer be cancelled can still be replaced by a new request for a snapshot.
     /// </summary>
-    private static bool IsAnotherWanted(Scene scene, RecoveryRecord recovery)
+    private static bool IsAnotherWanted(PlanContext scene, RecoveryRecord recovery)
     {
-        bool isAsked = scene.Wanted.Recovery is { Problem: null, Snapshot.Length: > 0 } request &&
+        bool isAsked = scene.Desired.Recovery is { Problem: null, Snapshot.Length: > 0 } request &&
             request.Text != recovery.Request;
         return isAsked && recovery.Step switch
         {
@@ -61,15 +61,15 @@ public static class RecoveryRules
         };
     }
 
-    private static string? ProblemOf(Scene scene)
+    private static string? ProblemOf(PlanContext scene)
     {
-        if (scene.Wanted.Recovery is not { } request)
+        if (scene.Desired.Recovery is not { } request)
             return null;
         if (request.Problem is { } problem)
             return problem;
 
         // Members that the operator cannot reach may still be serving clients.
-        MemberScene[] voters = [.. scene.Members.Where(member => member.Record.Phase != MemberPhase.Joining)];
+        MemberContext[] voters = [.. scene.Members.Where(member => member.Record.Phase != MemberPhase.Joining)];
         int ready = voters.Count(member => member.Pod is { IsTerminating: false, ReadySince: not null });
         if (voters.Length > 0 && ready >= new Quorum(voters.Length, ready).Size)
         {
@@ -77,12 +77,13 @@ public static class RecoveryRules
                 "quorum. Check that the operator can reach the members.";
         }
 
-        return request.Survivor.Length > 0 ? ProblemOfSurvivor(scene, request.Survivor) : scene.Found.SnapshotProblem;
+        return request.Survivor.Length > 0 ? ProblemOfSurvivor(
+            scene, request.Survivor) : scene.Observed.SnapshotProblem;
     }
 
-    private static string? ProblemOfSurvivor(Scene scene, string name)
+    private static string? ProblemOfSurvivor(PlanContext scene, string name)
     {
-        MemberScene? survivor = scene.Members.FirstOrDefault(member => member.Name == name);
+        MemberContext? survivor = scene.Members.FirstOrDefault(member => member.Name == name);
         bool isFit = survivor is { HasData: true, Record.Phase: not MemberPhase.Joining };
         if (isFit)
             return null;
@@ -104,32 +105,32 @@ public static class RecoveryRules
         return $"{name} cannot be the survivor: it {why}. {choice}";
     }
 
-    private static ClusterAction.BeginRecovery Begin(Scene scene)
+    private static ClusterAction.BeginRecovery Begin(PlanContext scene)
     {
-        RecoveryRequest request = scene.Wanted.Recovery!;
-        int last = scene.Found.Record.Recovery?.Number ?? scene.Found.Record.LastRecovery?.Number ?? 0;
+        RecoveryRequest request = scene.Desired.Recovery!;
+        int last = scene.Observed.Record.Recovery?.Number ?? scene.Observed.Record.LastRecovery?.Number ?? 0;
         return new ClusterAction.BeginRecovery(
             new RecoveryRecord(request.Text, last + 1)
             {
                 Survivor = request.Survivor,
                 Snapshot = request.Snapshot,
                 StartedAt = scene.Now,
-                FirstSerial = scene.Found.Record.NextSerial,
+                FirstSerial = scene.Observed.Record.NextSerial,
             },
             request.Survivor.Length > 0
                 ? $"Starting the requested recovery from the surviving member {request.Survivor}."
                 : $"Starting the requested recovery from the snapshot {request.Snapshot}.");
     }
 
-    private static ClusterAction Fence(Scene scene, RecoveryRecord recovery)
+    private static ClusterAction Fence(PlanContext scene, RecoveryRecord recovery)
     {
-        if (scene.HasFormed && scene.Wanted.Recovery?.Text != recovery.Request)
+        if (scene.HasFormed && scene.Desired.Recovery?.Text != recovery.Request)
             return new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.");
         if (scene.HasFormed && scene.Quorum.Holds)
             return new ClusterAction.EndRecovery("The recovery was cancelled because the cluster has quorum again.");
 
-        PodFound? last = null;
-        foreach (PodFound pod in scene.Found.Pods.Where(pod => pod.IsOurs)
+        ObservedPod? last = null;
+        foreach (ObservedPod pod in scene.Observed.Pods.Where(pod => pod.IsOurs)
             .OrderBy(pod => pod.IsTerminating).ThenBy(pod => pod.Member == recovery.Survivor))
         {
             if (!pod.IsTerminating)
@@ -144,12 +145,12 @@ public static class RecoveryRules
             : new ClusterAction.AdvanceRecovery(RecoveryStep.Clearing, "All members have stopped for the recovery.");
     }
 
-    private static ClusterAction Force(Scene scene, RecoveryRecord recovery)
+    private static ClusterAction Force(PlanContext scene, RecoveryRecord recovery)
     {
-        if (PutAside(scene, recovery, member => member != recovery.Survivor) is { } action)
+        if (FenceOthers(scene, recovery, member => member != recovery.Survivor) is { } action)
             return action;
 
-        MemberScene? survivor = scene.Members.FirstOrDefault(member => member.Name == recovery.Survivor);
+        MemberContext? survivor = scene.Members.FirstOrDefault(member => member.Name == recovery.Survivor);
         if (survivor is not { HasData: true })
         {
             return new ClusterAction.Blocked(
@@ -170,24 +171,24 @@ public static class RecoveryRules
             return AwaitEnd(scene, pod);
         if (pod.Recovery != recovery.Number)
             return DeletePod(pod, "The pod was not created for this recovery.");
-        if (Mend(scene, survivor) is { } mending)
+        if (UnblockSurvivor(scene, survivor) is { } mending)
             return mending;
-        if (pod.Trouble == PodTrouble.InitFailing)
+        if (pod.Trouble == PodProblem.InitFailing)
         {
             return new ClusterAction.Blocked(
                 Obstacle.RecoveryFailed,
                 $"The survivor {survivor.Name} cannot start: " +
-                $"{pod.TroubleText}.{VolumeRules.SuffixOf(scene, survivor)}");
+                $"{pod.ProblemText}.{VolumeRules.SuffixOf(scene, survivor)}");
         }
 
         return IsAlone(scene, survivor)
             ? new ClusterAction.AdvanceRecovery(RecoveryStep.Restarting, $"{survivor.Name} is now the only member.")
-            : scene.Wait($"{survivor.Name} to start as a single-member cluster{survivor.TroubleSuffix}");
+            : scene.Wait($"{survivor.Name} to start as a single-member cluster{survivor.ProblemSuffix}");
     }
 
-    private static ClusterAction Restart(Scene scene, RecoveryRecord recovery)
+    private static ClusterAction Restart(PlanContext scene, RecoveryRecord recovery)
     {
-        MemberScene? survivor = scene.Members.FirstOrDefault(member => member.Name == recovery.Survivor);
+        MemberContext? survivor = scene.Members.FirstOrDefault(member => member.Name == recovery.Survivor);
         if (survivor is not { HasData: true })
             return new ClusterAction.AdvanceRecovery(RecoveryStep.Forcing, "The survivor has lost its data.");
         if (survivor.Pod is not { } pod)
@@ -200,30 +201,30 @@ public static class RecoveryRules
             return AwaitEnd(scene, pod);
         if (pod.Recovery != 0)
             return DeletePod(pod, "The survivor must leave recovery mode before other members join.");
-        if (Mend(scene, survivor) is { } mending)
+        if (UnblockSurvivor(scene, survivor) is { } mending)
             return mending;
         return IsAlone(scene, survivor)
             ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, $"The survivor {survivor.Name} is healthy.")
-            : scene.Wait($"{survivor.Name} to become healthy{survivor.TroubleSuffix}");
+            : scene.Wait($"{survivor.Name} to become healthy{survivor.ProblemSuffix}");
     }
 
     /// <summary>Applies spec changes that may let the survivor start (a larger volume or a new template). This happens
     /// here because no later rule runs until the survivor serves.</summary>
-    private static ClusterAction? Mend(Scene scene, MemberScene survivor) =>
-        VolumeRules.GrowFirst(scene, survivor) ?? ReattachRules.ClearAway(survivor);
+    private static ClusterAction? UnblockSurvivor(PlanContext scene, MemberContext survivor) =>
+        VolumeRules.GrowFirst(scene, survivor) ?? ReattachRules.DeleteDeadPod(survivor);
 
-    private static ClusterAction Clear(Scene scene, RecoveryRecord recovery) =>
-        PutAside(scene, recovery, member => scene.Wanted.SerialOf(member) < recovery.FirstSerial)
+    private static ClusterAction Clear(PlanContext scene, RecoveryRecord recovery) =>
+        FenceOthers(scene, recovery, member => scene.Desired.SerialOf(member) < recovery.FirstSerial)
         ?? new ClusterAction.AdvanceRecovery(
             RecoveryStep.Seeding, "The old members are removed. Restoring the snapshot.");
 
     /// <summary>Only detects completion; the regular bootstrap rule creates the cluster.</summary>
-    private static ClusterAction.AdvanceRecovery? Seed(Scene scene) => scene.HasFormed
+    private static ClusterAction.AdvanceRecovery? Seed(PlanContext scene) => scene.HasFormed
         ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, "The cluster was restored from the snapshot.")
         : null;
 
-    private static ClusterAction End(Scene scene, RecoveryRecord recovery) =>
-        scene.Wanted.Recovery?.Text == recovery.Request
+    private static ClusterAction End(PlanContext scene, RecoveryRecord recovery) =>
+        scene.Desired.Recovery?.Text == recovery.Request
             ? new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.")
             : new ClusterAction.EndRecovery(recovery.Survivor.Length > 0
                 ? $"Recovered from the survivor {recovery.Survivor}. The volumes of the other members are retained."
@@ -231,16 +232,16 @@ public static class RecoveryRules
 
     /// <summary>Fences the old members: deletes any remaining pods, marks their claims so that they are never reused,
     /// and then drops them from the record.</summary>
-    private static ClusterAction? PutAside(Scene scene, RecoveryRecord recovery, Func<string, bool> isOther)
+    private static ClusterAction? FenceOthers(PlanContext scene, RecoveryRecord recovery, Func<string, bool> isOther)
     {
-        foreach (PodFound pod in scene.Found.Pods.Where(pod => pod.IsOurs && isOther(pod.Member)))
+        foreach (ObservedPod pod in scene.Observed.Pods.Where(pod => pod.IsOurs && isOther(pod.Member)))
         {
             return pod.IsTerminating
                 ? AwaitEnd(scene, pod)
                 : DeletePod(pod, "It is not part of the recovered cluster.");
         }
 
-        VolumeFound? volume = scene.Found.Volumes.FirstOrDefault(volume =>
+        ObservedVolume? volume = scene.Observed.Volumes.FirstOrDefault(volume =>
             volume is { IsOurs: true, IsRetained: false, IsTerminating: false } && isOther(volume.Member));
         if (volume is not null)
         {
@@ -256,13 +257,13 @@ public static class RecoveryRules
             : null;
     }
 
-    private static bool IsAlone(Scene scene, MemberScene survivor) =>
-        scene.Found.Members is [{ } only] && only.Member == survivor.Name && survivor.IsHealthy;
+    private static bool IsAlone(PlanContext scene, MemberContext survivor) =>
+        scene.Observed.Members is [{ } only] && only.Member == survivor.Name && survivor.IsHealthy;
 
-    private static ClusterAction.DeletePod DeletePod(PodFound pod, string why) =>
+    private static ClusterAction.DeletePod DeletePod(ObservedPod pod, string why) =>
         new(pod.Member, pod.Uid, pod.Version, why);
 
-    private static ClusterAction.Wait AwaitEnd(Scene scene, PodFound pod) => scene.Wait(
+    private static ClusterAction.Wait AwaitEnd(PlanContext scene, ObservedPod pod) => scene.Wait(
         $"pod {pod.Member} to terminate. If its node{(pod.Node.Length > 0 ? " " + pod.Node : "")} is permanently " +
         "down, add the taint node.kubernetes.io/out-of-service to the node");
 }

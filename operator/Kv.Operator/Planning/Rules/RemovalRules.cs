@@ -6,13 +6,13 @@ public static class RemovalRules
 {
     private const int LeaderMovesMax = 3;
 
-    public static ClusterAction? Continue(Scene scene)
+    public static ClusterAction? Continue(PlanContext scene)
     {
         return Going(scene).Select(member => Continue(scene, member)).FirstOrDefault(action => action is not null);
     }
 
     /// <summary>Runs after repair, because repairing another member may unblock the removal.</summary>
-    public static ClusterAction? ReportBlocked(Scene scene)
+    public static ClusterAction? ReportBlocked(PlanContext scene)
     {
         if (Going(scene).FirstOrDefault(member => member.Entry is not null) is not { } member)
             return null;
@@ -25,7 +25,7 @@ public static class RemovalRules
 
     /// <summary>Waits for a removed member's pod and volume to disappear. Runs after all member operations, because a
     /// pod on a lost node may never terminate and must not block them.</summary>
-    public static ClusterAction? AwaitRemains(Scene scene) => Going(scene).FirstOrDefault() switch
+    public static ClusterAction? AwaitCleanup(PlanContext scene) => Going(scene).FirstOrDefault() switch
     {
         null => null,
         { } member when !scene.DoViewsAgree => scene.Wait($"all members to see that {member.Name} was removed"),
@@ -33,10 +33,10 @@ public static class RemovalRules
         { } member => scene.Wait($"the volume of {member.Name} to be deleted"),
     };
 
-    private static IEnumerable<MemberScene> Going(Scene scene) =>
+    private static IEnumerable<MemberContext> Going(PlanContext scene) =>
         scene.Members.Where(member => member.Record.Phase is MemberPhase.Leaving or MemberPhase.Replacing);
 
-    private static ClusterAction? Continue(Scene scene, MemberScene member)
+    private static ClusterAction? Continue(PlanContext scene, MemberContext member)
     {
         if (member.Entry is { } entry)
             return FromCluster(scene, member, entry);
@@ -45,7 +45,7 @@ public static class RemovalRules
         return scene.DoViewsAgree ? Remains(scene, member) : null;
     }
 
-    private static ClusterAction? FromCluster(Scene scene, MemberScene member, MemberEntry entry)
+    private static ClusterAction? FromCluster(PlanContext scene, MemberContext member, MemberEntry entry)
     {
         if (IsWantedAgain(scene, member))
         {
@@ -68,12 +68,12 @@ public static class RemovalRules
 
     /// <summary>Transfers leadership away from a member that is about to stop. After a few failed attempts, the
     /// transfer is skipped.</summary>
-    internal static ClusterAction? MoveLeaderFrom(Scene scene, MemberScene member, string why)
+    internal static ClusterAction? MoveLeaderFrom(PlanContext scene, MemberContext member, string why)
     {
-        if (!member.IsLeader || !member.IsHealthy || scene.Found.LeaderMoveFailures >= LeaderMovesMax)
+        if (!member.IsLeader || !member.IsHealthy || scene.Observed.LeaderMoveFailures >= LeaderMovesMax)
             return null;
 
-        MemberScene? heir = scene.Voters
+        MemberContext? heir = scene.Voters
             .Where(other => other != member && other is { IsHealthy: true, Record.Phase: MemberPhase.Ready })
             .OrderBy(other => other.IsOutdated)
             .ThenBy(other => scene.LagOf(other.Answer!))
@@ -82,7 +82,7 @@ public static class RemovalRules
         return heir is null ? null : new ClusterAction.MoveLeader(member.Name, heir.Name, heir.Entry!.Id, why);
     }
 
-    private static ClusterAction? Remains(Scene scene, MemberScene member)
+    private static ClusterAction? Remains(PlanContext scene, MemberContext member)
     {
         if (member.Volume is { IsRetained: false, IsTerminating: false } kept && WhyKeep(scene, member) is { } why)
             return new ClusterAction.RetainVolume(member.Name, kept.Uid, why);
@@ -97,7 +97,8 @@ public static class RemovalRules
         // the cluster". The retention policy applies only to scale-downs; a broken member's data is not worth keeping.
         if (member.Volume is { IsRetained: false } volume)
         {
-            bool isKept = member.Record.Phase == MemberPhase.Leaving && scene.Wanted.WhenScaled == VolumeFate.Retain;
+            bool isKept = member.Record.Phase == MemberPhase.Leaving &&
+                scene.Desired.WhenScaled == VolumeRetentionPolicy.Retain;
             if (volume.IsTerminating)
                 return null;
             return isKept
@@ -110,16 +111,16 @@ public static class RemovalRules
     }
 
     /// <summary>Whether the user scaled up again before this member was removed.</summary>
-    private static bool IsWantedAgain(Scene scene, MemberScene member)
+    private static bool IsWantedAgain(PlanContext scene, MemberContext member)
     {
         return member is { Record.Phase: MemberPhase.Leaving, IsHealthy: true } &&
-            scene.StayingCount < scene.Wanted.Replicas;
+            scene.StayingCount < scene.Desired.Replicas;
     }
 
     /// <summary>Why a removed member's volume is kept regardless of the retention policy; null if it is not.</summary>
-    private static string? WhyKeep(Scene scene, MemberScene member) => member switch
+    private static string? WhyKeep(PlanContext scene, MemberContext member) => member switch
     {
-        _ when member.Volume!.HoldsOtherThan(scene.Found.Record.ClusterId) => "It holds another cluster's data.",
+        _ when member.Volume!.HoldsOtherThan(scene.Observed.Record.ClusterId) => "It holds another cluster's data.",
         { Pod.NodeDownSince: not null } => "Its node is down, and its data may be intact.",
         { Pod.HasExternalFault: true, Volume.MarkedFor: not 0, Record.Phase: MemberPhase.Replacing } =>
             "The member did not fail because of its data.",

@@ -4,9 +4,9 @@ namespace Kv.Operator.Planning.Rules;
 /// rule recreates missing pods. A member that is merely slow is left alone.</summary>
 public static class RepairRules
 {
-    public static ClusterAction? Repair(Scene scene)
+    public static ClusterAction? Repair(PlanContext scene)
     {
-        MemberScene[] sick = [.. scene.Ready.Where(member => !member.IsHealthy || !member.HasData)];
+        MemberContext[] sick = [.. scene.Ready.Where(member => !member.IsHealthy || !member.HasData)];
         ClusterAction?[] actions = [.. sick.Select(member => Repair(scene, member))];
 
         // Prefer acting on any member to waiting for another.
@@ -15,14 +15,14 @@ public static class RepairRules
             ?? actions.FirstOrDefault(action => action is not null);
     }
 
-    private static ClusterAction? Repair(Scene scene, MemberScene member)
+    private static ClusterAction? Repair(PlanContext scene, MemberContext member)
     {
         if (member.Entry is null)
             return Replace(member, "It was removed from the member list, but not by the operator.");
         if (member.IsLearner)
             return new ClusterAction.EnterPhase(member.Name, MemberPhase.Joining, "It is still a learner.");
         if (!member.HasData)
-            return ReplaceIfAllowed(scene, member, WhatBecameOfData(member));
+            return ReplaceIfAllowed(scene, member, DescribeDataLoss(member));
         if (member.Pod is { NodeDownSince: not null })
             return OnDeadNode(scene, member);
         if (member.Pod is null or { IsTerminating: true })
@@ -35,7 +35,7 @@ public static class RepairRules
                 "It keeps crashing while other members run with the same settings, so its data is probably damaged.");
         }
 
-        bool mayGrow = member.Pod.HasExternalFault && scene.Found.ResizeRefusal is null;
+        bool mayGrow = member.Pod.HasExternalFault && scene.Observed.ResizeRefusal is null;
         if (mayGrow && VolumeRules.GrowFirst(scene, member) is { } growing)
             return growing;
         if (IsCanary(scene, member))
@@ -45,7 +45,7 @@ public static class RepairRules
     }
 
     /// <summary>Replaces the member only if the cluster keeps quorum without it.</summary>
-    private static ClusterAction? ReplaceIfAllowed(Scene scene, MemberScene member, string why)
+    private static ClusterAction? ReplaceIfAllowed(PlanContext scene, MemberContext member, string why)
     {
         if (scene.Quorum.AllowsRemovalOf(member.IsHealthy))
             return Replace(member, why);
@@ -56,10 +56,10 @@ public static class RepairRules
                 $"{member.Name} cannot be replaced without losing quorum. {why} Repair the other members first.");
     }
 
-    private static ClusterAction.EnterPhase Replace(MemberScene member, string why) =>
+    private static ClusterAction.EnterPhase Replace(MemberContext member, string why) =>
         new(member.Name, MemberPhase.Replacing, why);
 
-    private static string WhatBecameOfData(MemberScene member) => member.Volume switch
+    private static string DescribeDataLoss(MemberContext member) => member.Volume switch
     {
         null => "Its PersistentVolumeClaim is missing.",
         { IsTerminating: true } => "Its volume was deleted.",
@@ -69,34 +69,34 @@ public static class RepairRules
 
     /// <summary>A crash loop is blamed on the data only if the same template works on another member. Running out of
     /// memory never is.</summary>
-    private static bool HasBadData(Scene scene, MemberScene member) =>
-        member.Pod is { Trouble: PodTrouble.Crashing, HasExternalFault: false } pod &&
-        !member.IsOutdated && member.IsIdle && pod.Crashes >= scene.Wanted.Times.CrashesMax &&
+    private static bool HasBadData(PlanContext scene, MemberContext member) =>
+        member.Pod is { Trouble: PodProblem.Crashing, HasExternalFault: false } pod &&
+        !member.IsOutdated && member.IsIdle && pod.Crashes >= scene.Desired.Times.CrashesMax &&
         scene.Ready.Any(other => other is { IsHealthy: true, IsOutdated: false } && other != member);
 
     /// <summary>Whether the member was healthy until an unfinished rolling update gave it the new template, which makes
     /// the template the suspect. A member that was already unhealthy is not a canary, because that would block its
     /// repair.</summary>
-    private static bool IsCanary(Scene scene, MemberScene member) =>
-        !member.IsOutdated && member.Record.RolledTo == scene.Wanted.Template &&
+    private static bool IsCanary(PlanContext scene, MemberContext member) =>
+        !member.IsOutdated && member.Record.RolledTo == scene.Desired.Template &&
         scene.Ready.Any(other => other.IsOutdated);
 
-    private static ClusterAction Canary(Scene scene, MemberScene member)
+    private static ClusterAction Canary(PlanContext scene, MemberContext member)
     {
-        bool isStalled = scene.Now - member.Pod!.CreatedAt >= scene.Wanted.Times.RollDeadline;
+        bool isStalled = scene.Now - member.Pod!.CreatedAt >= scene.Desired.Times.RollDeadline;
         return isStalled
             ? new ClusterAction.Blocked(
                 Obstacle.RolloutStalled,
-                $"{member.Name} is unhealthy with the new settings{member.TroubleSuffix}. " +
+                $"{member.Name} is unhealthy with the new settings{member.ProblemSuffix}. " +
                 "The rolling update has stopped. Fix or revert the change to the spec.")
-            : scene.Wait($"{member.Name} to become healthy with the new settings{member.TroubleSuffix}");
+            : scene.Wait($"{member.Name} to become healthy with the new settings{member.ProblemSuffix}");
     }
 
-    private static ClusterAction Restart(Scene scene, MemberScene member)
+    private static ClusterAction Restart(PlanContext scene, MemberContext member)
     {
-        ClusterAction.Wait wait = scene.Wait($"{member.Name} to recover{member.TroubleSuffix}");
-        PlanTimes times = scene.Wanted.Times;
-        bool isHopeless = member.Pod!.Trouble is PodTrouble.Unschedulable or PodTrouble.ImageMissing ||
+        ClusterAction.Wait wait = scene.Wait($"{member.Name} to recover{member.ProblemSuffix}");
+        PlanTimeouts times = scene.Desired.Times;
+        bool isHopeless = member.Pod!.Trouble is PodProblem.Unschedulable or PodProblem.ImageMissing ||
             member.Pod.HasExternalFault;
         bool isSlow = member.Answer is { ServesReads: true };
         if (isHopeless || isSlow || member.SilentFor(scene.Now) < times.SilentBeforeRestart)
@@ -126,9 +126,9 @@ public static class RepairRules
     }
 
     /// <summary>The pod may never end, and its process may still run. Removal from the member list fences it.</summary>
-    private static ClusterAction? OnDeadNode(Scene scene, MemberScene member)
+    private static ClusterAction? OnDeadNode(PlanContext scene, MemberContext member)
     {
-        TimeSpan timeout = scene.Wanted.Times.NodeTimeout;
+        TimeSpan timeout = scene.Desired.Times.NodeTimeout;
         long seconds = (long)timeout.TotalSeconds;
         bool isDead = member is { HasNodeTimedOut: true, Answer: not { ServesReads: true } } &&
             scene.Now - member.Record.SilentSince >= timeout;

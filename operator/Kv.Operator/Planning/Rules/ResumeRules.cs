@@ -6,70 +6,70 @@ internal static class ResumeRules
 {
     private const string Field = "spec.storage.resumeFrom";
 
-    public static ClusterAction? Resume(Scene scene)
+    public static ClusterAction? Resume(PlanContext scene)
     {
-        if (scene.HasFormed || scene.Members.Count > 0 || scene.Found.Record.Recovery is not null)
+        if (scene.HasFormed || scene.Members.Count > 0 || scene.Observed.Record.Recovery is not null)
             return null;
 
-        VolumeFound[] marked =
+        ObservedVolume[] marked =
         [
-            .. scene.Found.Volumes.Where(volume => volume is { MarkedFor: not 0, IsTerminating: false } &&
-                scene.Wanted.SerialOf(volume.Member) >= 0),
+            .. scene.Observed.Volumes.Where(volume => volume is { MarkedFor: not 0, IsTerminating: false } &&
+                scene.Desired.SerialOf(volume.Member) >= 0),
         ];
-        VolumeFound[] old = [.. marked.Where(volume => volume.IsLeftOver)];
-        VolumeFound[] usable = [.. old.Where(volume => volume is { IsStale: false, IsLost: false })];
+        ObservedVolume[] old = [.. marked.Where(volume => volume.IsLeftOver)];
+        ObservedVolume[] usable = [.. old.Where(volume => volume is { IsStale: false, IsLost: false })];
 
         // The first claim that changes owner records the choice, so a restarted operator completes the same one.
         if (marked.FirstOrDefault(volume => volume is { IsOurs: true, IsRetained: false }) is { } taken)
             return TakeNext(usable, taken.MarkedFor);
-        if (scene.Wanted.ResumeFrom is not 0 and var chosen)
+        if (scene.Desired.ResumeFrom is not 0 and var chosen)
         {
             return (ClusterAction?)TakeNext(usable, chosen)
                 ?? Ask($"{Field} names the cluster {chosen:x}, which has no usable volume.", usable);
         }
 
-        if (old.Length == 0 || scene.Wanted.IgnoresOldVolumes)
+        if (old.Length == 0 || scene.Desired.IgnoresOldVolumes)
             return null;
         return DoubtOf(scene, usable) is { } doubt ? Ask(doubt, usable) : TakeNext(usable, usable[0].MarkedFor);
     }
 
     /// <summary>Handles a joining member whose claim was left by a deleted KvCluster.</summary>
-    public static ClusterAction? ResolveCollision(Scene scene, MemberScene member)
+    public static ClusterAction? ResolveCollision(PlanContext scene, MemberContext member)
     {
         if (member is not { Record.Phase: MemberPhase.Joining, Volume: { IsLeftOver: true } volume, Pod: null })
             return null;
-        if (member.Entry is null && (!scene.HasFormed || scene.Found.Members is not null))
+        if (member.Entry is null && (!scene.HasFormed || scene.Observed.Members is not null))
             return new ClusterAction.Forget(member.Name, "A volume of an earlier cluster has its number.");
-        return member.Entry is null || volume.IsStale || volume.HoldsOtherThan(scene.Found.Record.ClusterId)
+        return member.Entry is null || volume.IsStale || volume.HoldsOtherThan(scene.Observed.Record.ClusterId)
             ? null
             : new ClusterAction.ResumeVolume(member.Name, volume.Uid, "Its member is still in the member list.");
     }
 
-    private static string? DoubtOf(Scene scene, VolumeFound[] usable)
+    private static string? DoubtOf(PlanContext scene, ObservedVolume[] usable)
     {
         if (usable.Length == 0)
             return "A deleted cluster of this name left only lost volumes or volumes of removed members.";
         if (usable.Any(volume => volume.MarkedFor != usable[0].MarkedFor))
             return "Several deleted clusters of this name left volumes.";
-        if (scene.Wanted.HasBootstrap)
+        if (scene.Desired.HasBootstrap)
             return "A deleted cluster of this name left volumes, but spec.bootstrap names another source of data.";
 
         HashSet<string> voters = [.. usable.SelectMany(volume => volume.Voters)];
         Quorum quorum = voters.Count > 0
             ? new Quorum(voters.Count, usable.Count(volume => voters.Contains(volume.Member)))
-            : new Quorum(scene.Wanted.Replicas, usable.Length);
+            : new Quorum(scene.Desired.Replicas, usable.Length);
         return quorum.Holds
             ? null
             : $"A deleted cluster of this name left volumes for only {quorum.Healthy} of {quorum.Voters} members. " +
                 "If it has no quorum after it resumes, recover it with the kvoperator.io/recover annotation.";
     }
 
-    private static ClusterAction.ResumeVolume? TakeNext(VolumeFound[] usable, ulong clusterId) =>
+    private static ClusterAction.ResumeVolume? TakeNext(ObservedVolume[] usable, ulong clusterId) =>
         usable.FirstOrDefault(volume => volume.MarkedFor == clusterId) is { } next
             ? new ClusterAction.ResumeVolume(next.Member, next.Uid, $"It holds data of the cluster {clusterId:x}.")
             : null;
 
-    private static ClusterAction.Blocked Ask(string doubt, VolumeFound[] usable)
+    private static ClusterAction.Blocked Ask(string doubt, ObservedVolume[] usable)
     {
         IEnumerable<string> choices = usable.OrderBy(volume => volume.Member, StringComparer.Ordinal)
             .GroupBy(volume => volume.MarkedFor, volume => volume.Member)

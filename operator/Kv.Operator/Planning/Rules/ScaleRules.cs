@@ -4,12 +4,12 @@ namespace Kv.Operator.Planning.Rules;
 public static class ScaleRules
 {
     /// <summary>When scaling down, removes unhealthy members first instead of repairing them.</summary>
-    public static ClusterAction? RemoveSick(Scene scene)
+    public static ClusterAction? RemoveUnhealthy(PlanContext scene)
     {
         // A resumed claim may belong to a member that left long ago. It must not push out one that is still starting.
         int former = scene.Ready.Count(member => member is { Entry: null, Volume.IsResumed: true });
-        bool isTooMany = scene.StayingCount - former > scene.Wanted.Replicas;
-        MemberScene? sick = scene.Ready
+        bool isTooMany = scene.StayingCount - former > scene.Desired.Replicas;
+        MemberContext? sick = scene.Ready
             .Where(member => member is { IsHealthy: false, Entry: not null })
             .MaxBy(member => member.Record.Serial);
         return isTooMany && sick is not null && scene.CanSpare(sick)
@@ -19,47 +19,47 @@ public static class ScaleRules
 
     /// <summary>If the cluster cannot tolerate a stopped member, a pending scale-up runs before any restarts.
     /// </summary>
-    public static ClusterAction? GrowToSafety(Scene scene) => scene.Quorum.SparesOne ? null : Grow(scene);
+    public static ClusterAction? GrowToSafety(PlanContext scene) => scene.Quorum.ToleratesOneStop ? null : Grow(scene);
 
-    public static ClusterAction? Scale(Scene scene) => Grow(scene) ?? Shrink(scene);
+    public static ClusterAction? Scale(PlanContext scene) => Grow(scene) ?? Shrink(scene);
 
-    private static ClusterAction? Grow(Scene scene)
+    private static ClusterAction? Grow(PlanContext scene)
     {
         bool isJoining = scene.Members.Any(member => member.Record.Phase == MemberPhase.Joining);
-        if (isJoining || scene.StayingCount >= scene.Wanted.Replicas)
+        if (isJoining || scene.StayingCount >= scene.Desired.Replicas)
             return null;
-        if (!scene.Quorum.IsWhole)
+        if (!scene.Quorum.AreAllHealthy)
             return scene.Wait("all voters to become healthy");
 
         int serial = scene.NextFreeSerial();
         return new ClusterAction.Join(
-            scene.Wanted.MemberName(serial),
+            scene.Desired.MemberName(serial),
             serial,
             IsSeed: false,
-            $"spec.replicas is {scene.Wanted.Replicas}, and the member count is {scene.StayingCount}.");
+            $"spec.replicas is {scene.Desired.Replicas}, and the member count is {scene.StayingCount}.");
     }
 
-    private static ClusterAction? Shrink(Scene scene)
+    private static ClusterAction? Shrink(PlanContext scene)
     {
-        if (scene.StayingCount <= scene.Wanted.Replicas)
+        if (scene.StayingCount <= scene.Desired.Replicas)
             return null;
 
         // Remove from the most crowded zone and node to keep the spread even. Otherwise the spread constraint could
         // keep a crowded zone's pods from being rescheduled there.
-        MemberScene victim = scene.Ready
+        MemberContext victim = scene.Ready
             .OrderBy(member => member.IsLeader)
-            .ThenByDescending(member => CrowdAround(scene, member, pod => pod.Zone))
-            .ThenByDescending(member => CrowdAround(scene, member, pod => pod.Node))
+            .ThenByDescending(member => CountColocated(scene, member, pod => pod.Zone))
+            .ThenByDescending(member => CountColocated(scene, member, pod => pod.Node))
             .ThenByDescending(member => member.Record.Serial)
             .First();
         return scene.CanSpare(victim)
-            ? Leave(victim, $"spec.replicas is {scene.Wanted.Replicas}, and the member count is {scene.StayingCount}.")
+            ? Leave(victim, $"spec.replicas is {scene.Desired.Replicas}, and the member count is {scene.StayingCount}.")
             : scene.Wait("more voters to become healthy");
     }
 
     /// <summary>The number of members in the same zone or node as this one, including itself; 0 if its location is
     /// unknown.</summary>
-    private static int CrowdAround(Scene scene, MemberScene member, Func<PodFound, string> placeOf)
+    private static int CountColocated(PlanContext scene, MemberContext member, Func<ObservedPod, string> placeOf)
     {
         string place = member.Pod is { } pod ? placeOf(pod) : "";
         return place.Length == 0
@@ -67,6 +67,6 @@ public static class ScaleRules
             : scene.Ready.Count(other => other.Pod is { } its && placeOf(its) == place);
     }
 
-    private static ClusterAction.EnterPhase Leave(MemberScene member, string why) =>
+    private static ClusterAction.EnterPhase Leave(MemberContext member, string why) =>
         new(member.Name, MemberPhase.Leaving, why);
 }

@@ -5,31 +5,31 @@ namespace Kv.Operator.Planning.Rules;
 public static class UpgradeRules
 {
     /// <summary>Reports once that the snapshot is skipped because no destination is configured.</summary>
-    public static ClusterAction? SkipSnapshot(Scene scene) =>
-        scene.Wanted.Upgrade is { TakesSnapshot: true, HasDestination: false } upgrade && RecordOf(scene) is null
+    public static ClusterAction? SkipSnapshot(PlanContext scene) =>
+        scene.Desired.Upgrade is { TakesSnapshot: true, HasDestination: false } upgrade && RecordOf(scene) is null
             ? new ClusterAction.SkipSnapshot(
                 upgrade.From,
                 $"Upgrading to {upgrade.To} without a snapshot, because neither spec.upgrade.destination nor " +
                 "spec.snapshots is set.")
             : null;
 
-    public static ClusterAction? TakeSnapshot(Scene scene)
+    public static ClusterAction? TakeSnapshot(PlanContext scene)
     {
-        if (scene.Wanted.Upgrade is not { TakesSnapshot: true, HasDestination: true } upgrade)
+        if (scene.Desired.Upgrade is not { TakesSnapshot: true, HasDestination: true } upgrade)
             return null;
         if (RecordOf(scene) is not { } asked)
             return Ask(scene, upgrade, attempt: 1);
         if (asked.Step != UpgradeSnapshotStep.Taking)
             return null;
 
-        return scene.Found.UpgradeSnapshot switch
+        return scene.Observed.UpgradeSnapshot switch
         {
-            { IsMisplaced: true, EndedAt: null } misplaced => new ClusterAction.DropSnapshot(
+            { HasOutdatedDestination: true, EndedAt: null } misplaced => new ClusterAction.DropSnapshot(
                 asked.Name,
                 misplaced.Uid,
                 misplaced.Version,
                 $"Recreating the snapshot {asked.Name} because its destination changed."),
-            { IsMisplaced: true } => scene.Wait(
+            { HasOutdatedDestination: true } => scene.Wait(
                 $"the snapshot {asked.Name} to be deleted and recreated with the new destination"),
             null => new ClusterAction.TakeSnapshot(
                 asked.Name,
@@ -40,7 +40,7 @@ public static class UpgradeRules
             { IsOurs: false } => Ask(scene, upgrade, asked.Attempt + 1),
             { IsGood: true } => new ClusterAction.AcceptSnapshot(
                 asked.Name, $"The snapshot {asked.Name} is verified. The upgrade can start."),
-            { EndedAt: { } ended } when scene.Now - ended >= scene.Wanted.Times.BetweenUpgradeSnapshots =>
+            { EndedAt: { } ended } when scene.Now - ended >= scene.Desired.Times.BetweenUpgradeSnapshots =>
                 Ask(scene, upgrade, asked.Attempt + 1),
             { EndedAt: not null } failed => Report(asked, upgrade, failed),
             { Trouble.Length: > 0 } waiting => Report(asked, upgrade, waiting),
@@ -49,18 +49,18 @@ public static class UpgradeRules
     }
 
     /// <summary>Whether all members are updated and healthy, so that the snapshot record can be discarded.</summary>
-    internal static bool IsOver(Scene scene) =>
-        scene.Wanted is { Upgrade: null, Problem: null } && scene.Found.Members is not null &&
+    internal static bool IsOver(PlanContext scene) =>
+        scene.Desired is { Upgrade: null, Problem: null } && scene.Observed.Members is not null &&
         scene.Ready.All(member => member is { IsUpdated: true, IsHealthy: true });
 
     /// <summary>The snapshot record for this upgrade. It is matched by source image, so it stays valid if the target
     /// version changes halfway.</summary>
-    private static UpgradeSnapshot? RecordOf(Scene scene) =>
-        scene.Found.Record.UpgradeSnapshot is { } known && known.From == scene.Wanted.Upgrade!.From ? known : null;
+    private static UpgradeSnapshot? RecordOf(PlanContext scene) =>
+        scene.Observed.Record.UpgradeSnapshot is { } known && known.From == scene.Desired.Upgrade!.From ? known : null;
 
-    private static ClusterAction.TakeSnapshot Ask(Scene scene, UpgradeWanted upgrade, int attempt)
+    private static ClusterAction.TakeSnapshot Ask(PlanContext scene, DesiredUpgrade upgrade, int attempt)
     {
-        string name = $"{scene.Wanted.Name}-before-{upgrade.To}";
+        string name = $"{scene.Desired.Name}-before-{upgrade.To}";
         return new ClusterAction.TakeSnapshot(
             attempt == 1 ? name : $"{name}-{attempt}",
             attempt,
@@ -70,7 +70,7 @@ public static class UpgradeRules
     }
 
     private static ClusterAction.Blocked Report(
-        UpgradeSnapshot asked, UpgradeWanted upgrade, UpgradeSnapshotFound found) => new(
+        UpgradeSnapshot asked, DesiredUpgrade upgrade, ObservedUpgradeSnapshot found) => new(
         Obstacle.UpgradeSnapshotFailed,
         $"The upgrade to {upgrade.To} is on hold because the snapshot {asked.Name} has not succeeded. {found.Trouble}");
 }

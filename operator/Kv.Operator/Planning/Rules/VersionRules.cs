@@ -5,18 +5,18 @@ namespace Kv.Operator.Planning.Rules;
 public static class VersionRules
 {
     /// <summary>Reports an unsupported version change.</summary>
-    public static ClusterAction? Refuse(Scene scene) => scene.Wanted.VersionRefusal is { } refusal
+    public static ClusterAction? Refuse(PlanContext scene) => scene.Desired.VersionRefusal is { } refusal
         ? new ClusterAction.Blocked(Obstacle.UnsupportedVersion, refusal + " The members keep their current version.")
         : null;
 
     /// <summary>Detects an image whose tag differs from the version it runs, which would invalidate later upgrade
     /// checks.</summary>
-    public static ClusterAction? CompareToWanted(Scene scene)
+    public static ClusterAction? CompareToDesired(PlanContext scene)
     {
-        if (scene.Wanted.Version is not { } wanted)
+        if (scene.Desired.Version is not { } wanted)
             return null;
 
-        MemberScene? other = scene.Ready.FirstOrDefault(member =>
+        MemberContext? other = scene.Ready.FirstOrDefault(member =>
             member is { IsHealthy: true, IsOutdated: false, Answer.Version: { Length: > 0 } version } &&
             VersionSteps.Parse(version) != wanted);
         return other is null
@@ -28,7 +28,7 @@ public static class VersionRules
     }
 
     /// <summary>An upgrade is complete when all members report the same storage version.</summary>
-    public static ClusterAction? AwaitData(Scene scene)
+    public static ClusterAction? AwaitData(PlanContext scene)
     {
         int versions = scene.Ready.Where(member => member.IsHealthy)
             .Select(member => member.Answer!.DataVersion).Distinct(StringComparer.Ordinal).Count();
@@ -37,15 +37,15 @@ public static class VersionRules
 
     /// <summary>All members must eventually report the same cluster version, and it must not be newer than any member.
     /// It may be older: kv-node keeps it low enough for etcd 3.5 to join.</summary>
-    public static ClusterAction? CompareCluster(Scene scene)
+    public static ClusterAction? CompareCluster(PlanContext scene)
     {
-        (MemberScene Member, Version Cluster)[] said =
+        (MemberContext Member, Version Cluster)[] said =
         [
             .. scene.Ready.Where(member => member.IsHealthy)
                 .Select(member => (member, VersionSteps.Parse(member.Answer!.ClusterVersion)!))
                 .Where(each => each.Item2 is not null),
         ];
-        foreach ((MemberScene member, Version cluster) in said)
+        foreach ((MemberContext member, Version cluster) in said)
         {
             if (VersionSteps.Parse(member.Answer!.Version) is { } runs && VersionSteps.IsLater(cluster, runs))
             {
@@ -59,7 +59,7 @@ public static class VersionRules
         if (said.Select(each => each.Cluster).Distinct().Count() <= 1)
             return null;
         bool isLate = scene.Ready.All(member => member.Pod is { ReadySince: { } since } &&
-            scene.Now - since >= scene.Wanted.Times.RollDeadline);
+            scene.Now - since >= scene.Desired.Times.RollDeadline);
         string answers = string.Join(", ", said.Select(each => $"{each.Member.Name} reports {each.Cluster}"));
         return isLate
             ? new ClusterAction.Blocked(

@@ -19,7 +19,7 @@ internal sealed class AccessRules(ObjectStore store)
     private int _changes;
 
     /// <summary>Called with every authorization decision, so that tests can see which permissions are used.</summary>
-    public Action<Identity, AccessQuestion, bool> Heard { get; set; } = (_, _, _) => { };
+    public Action<Identity, AccessRequest, bool> OnDecision { get; set; } = (_, _, _) => { };
 
     /// <summary>Invalidates the cached roles and bindings.</summary>
     public void Forget()
@@ -28,14 +28,14 @@ internal sealed class AccessRules(ObjectStore store)
         _objects = null;
     }
 
-    public async Task<bool> IsAllowedAsync(Identity who, AccessQuestion question, CancellationToken cancelled)
+    public async Task<bool> IsAllowedAsync(Identity who, AccessRequest question, CancellationToken cancelled)
     {
         bool isAllowed = await AnswerAsync(who, question, cancelled);
-        Heard(who, question, isAllowed);
+        OnDecision(who, question, isAllowed);
         return isAllowed;
     }
 
-    private async Task<bool> AnswerAsync(Identity who, AccessQuestion question, CancellationToken cancelled)
+    private async Task<bool> AnswerAsync(Identity who, AccessRequest question, CancellationToken cancelled)
     {
         if (who.IsMaster)
             return true;

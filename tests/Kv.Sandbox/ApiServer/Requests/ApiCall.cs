@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Kv.Sandbox.ApiServer.Access;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.Json;
 using Microsoft.AspNetCore.Http;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.Json;
 
@@ -68,7 +68,7 @@ internal static class BuiltInRules
     }
 
     /// <param name="old">The stored object; null on creation.</param>
-    public static IEnumerable<FieldFault> FindFaults(ResourceType type, JsonObject value, JsonObject? old) =>
+    public static IEnumerable<FieldError> FindFaults(ResourceType type, JsonObject value, JsonObject? old) =>
         type.Kind switch
         {
             "Pod" => PodRules.FindFaults(value, old),
@@ -104,66 +104,66 @@ internal static class BuiltInRules
         secret.Remove("stringData");
     }
 
-    private static IEnumerable<FieldFault> FindSecretFaults(JsonObject value, JsonObject? old)
+    private static IEnumerable<FieldError> FindSecretFaults(JsonObject value, JsonObject? old)
     {
         foreach ((string key, string text) in value.Pairs("data"))
         {
             if (!Convert.TryFromBase64String(text, new byte[text.Length], out _))
-                yield return FieldFault.Invalid($"data[{key}]", "<binary>", "is not base64");
+                yield return FieldError.Invalid($"data[{key}]", "<binary>", "is not base64");
         }
 
         string[] required = value.Text("type") == "kubernetes.io/tls" ? ["tls.crt", "tls.key"] : [];
         foreach (string key in required.Where(key => value.At("data", key) is null))
-            yield return FieldFault.Required($"data[{key}]");
+            yield return FieldError.Required($"data[{key}]");
         if (old is not null && old.Text("type") != value.Text("type"))
-            yield return FieldFault.Invalid("type", value["type"]?.DeepClone(), "field is immutable");
-        foreach (FieldFault fault in FindImmutable(value, old))
+            yield return FieldError.Invalid("type", value["type"]?.DeepClone(), "field is immutable");
+        foreach (FieldError fault in FindImmutable(value, old))
             yield return fault;
     }
 
-    private static IEnumerable<FieldFault> FindImmutable(JsonObject value, JsonObject? old)
+    private static IEnumerable<FieldError> FindImmutable(JsonObject value, JsonObject? old)
     {
         if (old.Flag("immutable") && !JsonFields.AreSame(old.At("data"), value["data"]))
-            yield return FieldFault.Forbidden("data", "field is immutable when `immutable` is set");
+            yield return FieldError.Forbidden("data", "field is immutable when `immutable` is set");
     }
 
-    private static IEnumerable<FieldFault> FindClassFaults(JsonObject value, JsonObject? old)
+    private static IEnumerable<FieldError> FindClassFaults(JsonObject value, JsonObject? old)
     {
         if (value.Text("provisioner") is not { Length: > 0 })
-            yield return FieldFault.Required("provisioner");
+            yield return FieldError.Required("provisioner");
         foreach (string field in new[] { "provisioner", "parameters", "reclaimPolicy", "volumeBindingMode" })
         {
             if (old is not null && !JsonFields.AreSame(old[field], value[field]))
-                yield return FieldFault.Forbidden(field, "updates to this field are forbidden.");
+                yield return FieldError.Forbidden(field, "updates to this field are forbidden.");
         }
     }
 
-    private static IEnumerable<FieldFault> FindRoleFaults(JsonObject value)
+    private static IEnumerable<FieldError> FindRoleFaults(JsonObject value)
     {
         foreach ((int index, JsonObject rule) in value.Items("rules").Index())
         {
             if (!rule.Texts("verbs").Any())
-                yield return FieldFault.Required($"rules[{index}].verbs", "verbs must contain at least one value");
+                yield return FieldError.Required($"rules[{index}].verbs", "verbs must contain at least one value");
             bool hasPaths = rule.Texts("nonResourceURLs").Any();
             if (!hasPaths && rule["apiGroups"] is not JsonArray { Count: > 0 })
             {
-                yield return FieldFault.Required($"rules[{index}].apiGroups",
+                yield return FieldError.Required($"rules[{index}].apiGroups",
                     "resource rules must supply at least one api group");
             }
 
             if (!hasPaths && !rule.Texts("resources").Any())
             {
-                yield return FieldFault.Required($"rules[{index}].resources",
+                yield return FieldError.Required($"rules[{index}].resources",
                     "resource rules must supply at least one resource");
             }
         }
     }
 
-    private static IEnumerable<FieldFault> FindBindingFaults(JsonObject value, JsonObject? old)
+    private static IEnumerable<FieldError> FindBindingFaults(JsonObject value, JsonObject? old)
     {
         if (value.Text("roleRef", "name") is not { Length: > 0 })
-            yield return FieldFault.Required("roleRef.name");
+            yield return FieldError.Required("roleRef.name");
         if (old is not null && !JsonFields.AreSame(old["roleRef"], value["roleRef"]))
-            yield return FieldFault.Invalid("roleRef", value["roleRef"]?.DeepClone(), "cannot change roleRef");
+            yield return FieldError.Invalid("roleRef", value["roleRef"]?.DeepClone(), "cannot change roleRef");
     }
 }

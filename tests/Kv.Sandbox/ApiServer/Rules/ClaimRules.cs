@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
@@ -11,20 +11,20 @@ internal static class ClaimRules
         + "volumeAttributesClassName for bound claims";
     private const string ShrinkFault = "field can not be less than status.capacity";
 
-    public static IEnumerable<FieldFault> FindFaults(JsonObject claim, JsonObject? old)
+    public static IEnumerable<FieldError> FindFaults(JsonObject claim, JsonObject? old)
     {
         if (!claim.Texts("spec", "accessModes").Any())
-            yield return FieldFault.Required("spec.accessModes", "at least 1 access mode is required");
+            yield return FieldError.Required("spec.accessModes", "at least 1 access mode is required");
         JsonNode? wanted = claim.At("spec", "resources", "requests", "storage");
         if (wanted is null)
-            yield return FieldFault.Required("spec.resources[storage]");
+            yield return FieldError.Required("spec.resources[storage]");
         else if (!Quantity.TryRead(wanted, out Quantity size) || size.Nano.Sign <= 0)
-            yield return FieldFault.Invalid("spec.resources[storage]", wanted, "must be greater than zero");
+            yield return FieldError.Invalid("spec.resources[storage]", wanted, "must be greater than zero");
         else if (old is not null && IsBelow(size, old))
-            yield return FieldFault.Forbidden("spec.resources.requests.storage", ShrinkFault);
+            yield return FieldError.Forbidden("spec.resources.requests.storage", ShrinkFault);
 
         if (old is not null && !JsonFields.AreSame(Fixed(old), Fixed(claim)))
-            yield return FieldFault.Forbidden("spec", ImmutableFault);
+            yield return FieldError.Forbidden("spec", ImmutableFault);
     }
 
     private static bool IsBelow(Quantity size, JsonObject old) =>

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Requests;
 using Kv.Sandbox.Json;
 
@@ -31,29 +31,29 @@ internal static class DeploymentRules
             deployment["status"] = new JsonObject();
     }
 
-    public static IEnumerable<FieldFault> FindFaults(JsonObject deployment, JsonObject? old)
+    public static IEnumerable<FieldError> FindFaults(JsonObject deployment, JsonObject? old)
     {
         JsonObject? selector = deployment.Map("spec", "selector");
         if (selector is null)
         {
-            yield return FieldFault.Required("spec.selector");
+            yield return FieldError.Required("spec.selector");
         }
         else if (!Selectors.Fit(selector, deployment.At("spec", "template", "metadata", "labels")))
         {
-            yield return FieldFault.Invalid("spec.template.metadata.labels", "...",
+            yield return FieldError.Invalid("spec.template.metadata.labels", "...",
                 "`selector` does not match template `labels`");
         }
 
         if (deployment.Text("spec", "strategy", "type") == "Recreate"
             && deployment.Map("spec", "strategy", "rollingUpdate") is not null)
         {
-            yield return FieldFault.Forbidden(
+            yield return FieldError.Forbidden(
                 "spec.strategy.rollingUpdate", "may not be specified when strategy `type` is 'Recreate'");
         }
 
         if (old is not null && !JsonFields.AreSame(old.At("spec", "selector"), selector))
-            yield return FieldFault.Invalid("spec.selector", "...", "field is immutable");
-        foreach (FieldFault fault in PodRules.FindSpecFaults(
+            yield return FieldError.Invalid("spec.selector", "...", "field is immutable");
+        foreach (FieldError fault in PodRules.FindSpecFaults(
             deployment.Map("spec", "template", "spec") ?? [], "spec.template.spec"))
         {
             yield return fault;

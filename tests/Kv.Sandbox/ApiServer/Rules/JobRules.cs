@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
@@ -27,15 +27,15 @@ internal static class JobRules
         job["status"] = new JsonObject();
     }
 
-    public static IEnumerable<FieldFault> FindFaults(JsonObject job, JsonObject? old)
+    public static IEnumerable<FieldError> FindFaults(JsonObject job, JsonObject? old)
     {
         if (job.Text("spec", "template", "spec", "restartPolicy") is not ("Never" or "OnFailure"))
         {
-            yield return FieldFault.NotSupported("spec.template.spec.restartPolicy",
+            yield return FieldError.NotSupported("spec.template.spec.restartPolicy",
                 job.At("spec", "template", "spec", "restartPolicy"), ["Never", "OnFailure"]);
         }
 
-        foreach (FieldFault fault in PodRules.FindSpecFaults(
+        foreach (FieldError fault in PodRules.FindSpecFaults(
             job.Map("spec", "template", "spec") ?? [], "spec.template.spec"))
         {
             yield return fault;
@@ -44,7 +44,7 @@ internal static class JobRules
         foreach (string field in new[] { "template", "selector" })
         {
             if (old is not null && !JsonFields.AreSame(old.At("spec", field), job.At("spec", field)))
-                yield return FieldFault.Invalid("spec." + field, "...", "field is immutable");
+                yield return FieldError.Invalid("spec." + field, "...", "field is immutable");
         }
     }
 }

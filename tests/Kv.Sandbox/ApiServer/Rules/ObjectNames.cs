@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.Json;
 
@@ -18,25 +18,25 @@ internal static partial class ObjectNames
     public static string Generate(string prefix) =>
         prefix[..Math.Min(prefix.Length, GeneratedPrefixMax)] + RandomNumberGenerator.GetString(Letters, SuffixLength);
 
-    public static IEnumerable<FieldFault> FindFaults(ResourceType type, JsonObject value)
+    public static IEnumerable<FieldError> FindFaults(ResourceType type, JsonObject value)
     {
         string name = value.Text("metadata", "name") ?? "";
         if (name.Length == 0)
-            yield return FieldFault.Required("metadata.name", "name or generateName is required");
+            yield return FieldError.Required("metadata.name", "name or generateName is required");
         else if (FindFault(type, name) is { } fault)
-            yield return FieldFault.Invalid("metadata.name", name, fault);
+            yield return FieldError.Invalid("metadata.name", name, fault);
         foreach ((string key, string label) in value.Pairs("metadata", "labels"))
         {
             if (!Key().IsMatch(key))
-                yield return FieldFault.Invalid("metadata.labels", key, "is no name of a label");
+                yield return FieldError.Invalid("metadata.labels", key, "is no name of a label");
             if (!LabelValue().IsMatch(label))
-                yield return FieldFault.Invalid("metadata.labels", label, LabelFault);
+                yield return FieldError.Invalid("metadata.labels", label, LabelFault);
         }
 
         foreach ((string key, _) in value.Pairs("metadata", "annotations"))
         {
             if (!Key().IsMatch(key))
-                yield return FieldFault.Invalid("metadata.annotations", key, "is no name of an annotation");
+                yield return FieldError.Invalid("metadata.annotations", key, "is no name of an annotation");
         }
     }
 

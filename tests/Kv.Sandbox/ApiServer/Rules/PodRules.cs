@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
@@ -38,23 +38,23 @@ internal static class PodRules
         }
     }
 
-    public static IEnumerable<FieldFault> FindFaults(JsonObject pod, JsonObject? old)
+    public static IEnumerable<FieldError> FindFaults(JsonObject pod, JsonObject? old)
     {
         if (old is not null)
         {
             if (!JsonFields.AreSame(Fixed(old), Fixed(pod)))
-                yield return FieldFault.Forbidden("spec", UpdateFault);
+                yield return FieldError.Forbidden("spec", UpdateFault);
             yield break;
         }
 
-        foreach (FieldFault fault in FindSpecFaults(pod.Map("spec") ?? [], "spec"))
+        foreach (FieldError fault in FindSpecFaults(pod.Map("spec") ?? [], "spec"))
             yield return fault;
     }
 
-    public static IEnumerable<FieldFault> FindSpecFaults(JsonObject spec, string path)
+    public static IEnumerable<FieldError> FindSpecFaults(JsonObject spec, string path)
     {
         if (!spec.Items("containers").Any())
-            yield return FieldFault.Required(path + ".containers");
+            yield return FieldError.Required(path + ".containers");
         HashSet<string> volumes = [.. spec.Items("volumes").Select(each => each.Text("name") ?? "")];
         HashSet<string> names = [];
         foreach (string list in new[] { "initContainers", "containers" })
@@ -64,30 +64,30 @@ internal static class PodRules
                 string here = $"{path}.{list}[{index}]";
                 string name = container.Text("name") ?? "";
                 if (name.Length == 0)
-                    yield return FieldFault.Required(here + ".name");
+                    yield return FieldError.Required(here + ".name");
                 else if (!names.Add(name))
-                    yield return FieldFault.Duplicate(here + ".name", name);
+                    yield return FieldError.Duplicate(here + ".name", name);
                 if (container.Text("image") is not { Length: > 0 })
-                    yield return FieldFault.Required(here + ".image");
-                foreach (FieldFault fault in FindContainerFaults(container, here, volumes))
+                    yield return FieldError.Required(here + ".image");
+                foreach (FieldError fault in FindContainerFaults(container, here, volumes))
                     yield return fault;
             }
         }
     }
 
-    private static IEnumerable<FieldFault> FindContainerFaults(
+    private static IEnumerable<FieldError> FindContainerFaults(
         JsonObject container, string path, HashSet<string> volumes)
     {
         foreach ((int index, JsonObject mount) in container.Items("volumeMounts").Index())
         {
             if (!volumes.Contains(mount.Text("name") ?? ""))
             {
-                yield return new FieldFault($"{path}.volumeMounts[{index}].name", "FieldValueNotFound",
+                yield return new FieldError($"{path}.volumeMounts[{index}].name", "FieldValueNotFound",
                     $"Not found: \"{mount.Text("name")}\"");
             }
 
             if (mount.Text("mountPath") is not { Length: > 0 })
-                yield return FieldFault.Required($"{path}.volumeMounts[{index}].mountPath");
+                yield return FieldError.Required($"{path}.volumeMounts[{index}].mountPath");
         }
 
         foreach (string kind in new[] { "requests", "limits" })
@@ -95,7 +95,7 @@ internal static class PodRules
             foreach ((string name, JsonNode? amount) in container.Map("resources", kind) ?? [])
             {
                 if (!Quantity.TryRead(amount, out _))
-                    yield return FieldFault.Invalid($"{path}.resources.{kind}[{name}]", amount, "must be a quantity");
+                    yield return FieldError.Invalid($"{path}.resources.{kind}[{name}]", amount, "must be a quantity");
             }
         }
     }

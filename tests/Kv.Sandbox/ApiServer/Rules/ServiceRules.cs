@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;
@@ -29,28 +29,28 @@ internal static class ServiceRules
         service["status"] = new JsonObject { ["loadBalancer"] = new JsonObject() };
     }
 
-    public static IEnumerable<FieldFault> FindFaults(JsonObject service, JsonObject? old)
+    public static IEnumerable<FieldError> FindFaults(JsonObject service, JsonObject? old)
     {
         bool isHeadless = service.Text("spec", "clusterIP") == "None";
         if (!service.Items("spec", "ports").Any() && !isHeadless && service.Text("spec", "type") != "ExternalName")
-            yield return FieldFault.Required("spec.ports");
+            yield return FieldError.Required("spec.ports");
         HashSet<string> names = [];
         foreach ((int index, JsonObject port) in service.Items("spec", "ports").Index())
         {
             if (port.Number("port") is not (>= 1 and <= 65535))
             {
-                yield return FieldFault.Invalid($"spec.ports[{index}].port", port["port"],
+                yield return FieldError.Invalid($"spec.ports[{index}].port", port["port"],
                     "must be between 1 and 65535, inclusive");
             }
 
             if (!names.Add(port.Text("name") ?? ""))
-                yield return FieldFault.Duplicate($"spec.ports[{index}].name", port["name"]);
+                yield return FieldError.Duplicate($"spec.ports[{index}].name", port["name"]);
         }
 
         bool hasMoved = old is not null && old.Text("spec", "clusterIP") != service.Text("spec", "clusterIP");
         if (hasMoved)
         {
-            yield return FieldFault.Invalid("spec.clusterIPs[0]", service.At("spec", "clusterIP"),
+            yield return FieldError.Invalid("spec.clusterIPs[0]", service.At("spec", "clusterIP"),
                 "field is immutable");
         }
     }

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Cel;
 using Kv.Sandbox.Json;
 
@@ -58,7 +58,7 @@ internal sealed class CelRule
     }
 
     /// <summary>Validates a value. Returns null if it passes.</summary>
-    public FieldFault? Judge(string path, JsonNode? value, JsonNode? old)
+    public FieldError? Judge(string path, JsonNode? value, JsonNode? old)
     {
         if (_node is null || (IsTransition && old is null))
             return null;
@@ -78,7 +78,7 @@ internal sealed class CelRule
         }
     }
 
-    private FieldFault ToFault(string field, JsonNode? value, string message)
+    private FieldError ToFault(string field, JsonNode? value, string message)
     {
         string shown = value switch
         {
@@ -88,10 +88,10 @@ internal sealed class CelRule
         };
         return _reason switch
         {
-            "FieldValueRequired" => FieldFault.Required(field, message),
-            "FieldValueForbidden" => FieldFault.Forbidden(field, message),
-            "FieldValueDuplicate" => FieldFault.Duplicate(field, value?.DeepClone()),
-            _ => new FieldFault(field, "FieldValueInvalid", $"Invalid value: {shown}: {message}"),
+            "FieldValueRequired" => FieldError.Required(field, message),
+            "FieldValueForbidden" => FieldError.Forbidden(field, message),
+            "FieldValueDuplicate" => FieldError.Duplicate(field, value?.DeepClone()),
+            _ => new FieldError(field, "FieldValueInvalid", $"Invalid value: {shown}: {message}"),
         };
     }
 

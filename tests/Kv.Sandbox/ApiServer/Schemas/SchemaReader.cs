@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Cel;
 using Kv.Sandbox.Json;
 
@@ -15,15 +15,15 @@ internal sealed class SchemaReader
     private static readonly string[] ForbiddenKeys = ["$ref", "definitions", "dependencies", "id", "patternProperties",
         "additionalItems"];
 
-    private readonly List<FieldFault> _faults = [];
+    private readonly List<FieldError> _faults = [];
 
-    public static Schema Read(JsonObject source, string path, out IReadOnlyList<FieldFault> faults)
+    public static Schema Read(JsonObject source, string path, out IReadOnlyList<FieldError> faults)
     {
         var reader = new SchemaReader();
         Schema schema = reader.Read(source, path, isLogical: false, depth: 0);
         if (schema.Type != "object")
         {
-            reader._faults.Add(FieldFault.Invalid(path + ".type", source["type"]?.DeepClone(),
+            reader._faults.Add(FieldError.Invalid(path + ".type", source["type"]?.DeepClone(),
                 "must be object at root"));
         }
 
@@ -37,7 +37,7 @@ internal sealed class SchemaReader
     {
         if (depth > DepthMax)
         {
-            _faults.Add(FieldFault.Forbidden(path, "the schema is nested too deeply"));
+            _faults.Add(FieldError.Forbidden(path, "the schema is nested too deeply"));
             return new Schema { Source = [] };
         }
 
@@ -83,18 +83,18 @@ internal sealed class SchemaReader
     private void Check(JsonObject source, string path, bool isLogical)
     {
         foreach (string key in ForbiddenKeys.Where(source.ContainsKey))
-            _faults.Add(FieldFault.Forbidden($"{path}.{key}", $"{key} is not supported"));
+            _faults.Add(FieldError.Forbidden($"{path}.{key}", $"{key} is not supported"));
         string type = source.Text("type") ?? "";
         bool isFree = source.Flag("x-kubernetes-int-or-string") || source.Flag("x-kubernetes-preserve-unknown-fields");
         if (type.Length == 0 && !isLogical && !isFree)
-            _faults.Add(FieldFault.Required(path + ".type", "must not be empty for specified object fields"));
+            _faults.Add(FieldError.Required(path + ".type", "must not be empty for specified object fields"));
         if (type.Length > 0 && !Types.Contains(type))
-            _faults.Add(FieldFault.NotSupported(path + ".type", type, Types.Select(each => JsonValue.Create(each))));
+            _faults.Add(FieldError.NotSupported(path + ".type", type, Types.Select(each => JsonValue.Create(each))));
         if (type == "array" && !isLogical && source.Map("items") is null)
-            _faults.Add(FieldFault.Required(path + ".items", "must be specified"));
+            _faults.Add(FieldError.Required(path + ".items", "must be specified"));
         if (source.Map("properties") is not null && source["additionalProperties"] is not null)
         {
-            _faults.Add(FieldFault.Forbidden(
+            _faults.Add(FieldError.Forbidden(
                 path + ".additionalProperties", "additionalProperties and properties are mutual exclusive"));
         }
 
@@ -106,7 +106,7 @@ internal sealed class SchemaReader
         }
         catch (CelException fault)
         {
-            _faults.Add(FieldFault.Invalid(path + ".pattern", pattern,
+            _faults.Add(FieldError.Invalid(path + ".pattern", pattern,
                 $"must be a valid regular expression, {fault.Message}"));
         }
     }
@@ -115,20 +115,20 @@ internal sealed class SchemaReader
     {
         if (schema.ListType is not ("atomic" or "set" or "map"))
         {
-            _faults.Add(FieldFault.NotSupported(
+            _faults.Add(FieldError.NotSupported(
                 path + ".x-kubernetes-list-type", schema.ListType, ["atomic", "set", "map"]));
         }
 
         if (schema.ListType == "map" && schema.ListMapKeys.Count == 0)
         {
-            _faults.Add(FieldFault.Required(path + ".x-kubernetes-list-map-keys",
+            _faults.Add(FieldError.Required(path + ".x-kubernetes-list-map-keys",
                 "must not be empty if list type is map"));
         }
 
         foreach (string key in schema.ListMapKeys.Where(
             key => schema.Items?.Properties.ContainsKey(key) != true))
         {
-            _faults.Add(FieldFault.Invalid(
+            _faults.Add(FieldError.Invalid(
                 path + ".x-kubernetes-list-map-keys", key, "entries must be a property of the items"));
         }
 
@@ -136,9 +136,9 @@ internal sealed class SchemaReader
         {
             string field = $"{path}.x-kubernetes-validations[{index}].rule";
             if (rule.Expression.Length == 0)
-                _faults.Add(FieldFault.Required(field, "rule is not specified"));
+                _faults.Add(FieldError.Required(field, "rule is not specified"));
             else if (rule.FindFault(schema) is { } fault)
-                _faults.Add(FieldFault.Invalid(field, rule.Expression, $"compilation failed: ERROR: {fault}"));
+                _faults.Add(FieldError.Invalid(field, rule.Expression, $"compilation failed: ERROR: {fault}"));
         }
 
         if (schema.Default is { } value && new SchemaValidator(path + ".default").Validate(schema, value, old: null) is

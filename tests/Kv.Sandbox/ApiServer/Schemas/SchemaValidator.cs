@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Schemas;
@@ -9,16 +9,16 @@ namespace Kv.Sandbox.ApiServer.Schemas;
 /// prevent that.</summary>
 internal sealed class SchemaValidator(string root)
 {
-    private readonly List<FieldFault> _faults = [];
+    private readonly List<FieldError> _faults = [];
 
     /// <param name="old">The stored value; null on creation.</param>
-    public IReadOnlyList<FieldFault> Validate(Schema schema, JsonNode? value, JsonNode? old)
+    public IReadOnlyList<FieldError> Validate(Schema schema, JsonNode? value, JsonNode? old)
     {
         Visit(schema, value, root);
-        if (!_faults.Any(fault => fault.HindersRules))
+        if (!_faults.Any(fault => fault.SkipsRules))
             Judge(schema, value, old, root);
         else if (HasRules(schema))
-            _faults.Add(FieldFault.NotJudged);
+            _faults.Add(FieldError.RulesSkipped);
         return _faults;
     }
 
@@ -31,13 +31,13 @@ internal sealed class SchemaValidator(string root)
         if (value is null)
         {
             if (!schema.IsNullable && schema.Type.Length > 0)
-                _faults.Add(FieldFault.WrongType(path, value, schema.Type));
+                _faults.Add(FieldError.WrongType(path, value, schema.Type));
             return;
         }
 
         if (!HasType(schema, value))
         {
-            _faults.Add(FieldFault.WrongType(path, value, schema.IsIntOrString ? "integer or string" : schema.Type));
+            _faults.Add(FieldError.WrongType(path, value, schema.IsIntOrString ? "integer or string" : schema.Type));
             return;
         }
 
@@ -52,7 +52,7 @@ internal sealed class SchemaValidator(string root)
         {
             case JsonObject map:
                 foreach (string name in schema.Source.Texts("required").Where(name => !map.ContainsKey(name)))
-                    _faults.Add(FieldFault.Required(Join(path, name)));
+                    _faults.Add(FieldError.Required(Join(path, name)));
                 foreach ((string name, JsonNode? field) in map)
                 {
                     if (schema.Properties.TryGetValue(name, out Schema? property))
@@ -80,18 +80,18 @@ internal sealed class SchemaValidator(string root)
             Visit(each, value, path);
         if (schema.AnyOf.Count > 0 && !schema.AnyOf.Any(each => Fits(each, value, path)))
         {
-            _faults.Add(FieldFault.Invalid(path, Short(value),
+            _faults.Add(FieldError.Invalid(path, Short(value),
                 $"{path} in body must validate at least one schema (anyOf)"));
         }
 
         if (schema.OneOf.Count > 0 && schema.OneOf.Count(each => Fits(each, value, path)) != 1)
         {
-            _faults.Add(FieldFault.Invalid(path, Short(value),
+            _faults.Add(FieldError.Invalid(path, Short(value),
                 $"{path} in body must validate one and only one schema (oneOf)"));
         }
 
         if (schema.Not is not null && Fits(schema.Not, value, path))
-            _faults.Add(FieldFault.Invalid(path, Short(value), $"{path} in body must not validate the schema (not)"));
+            _faults.Add(FieldError.Invalid(path, Short(value), $"{path} in body must not validate the schema (not)"));
     }
 
     private static bool Fits(Schema schema, JsonNode value, string path)
@@ -118,7 +118,7 @@ internal sealed class SchemaValidator(string root)
             }
 
             if (!seen.Add(key?.ToJsonString(JsonText.Plain) ?? "null"))
-                _faults.Add(FieldFault.Duplicate($"{path}[{index}]", key));
+                _faults.Add(FieldError.Duplicate($"{path}[{index}]", key));
         }
     }
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Cel;
 using Kv.Sandbox.Json;
 
@@ -10,17 +10,17 @@ namespace Kv.Sandbox.ApiServer.Schemas;
 /// <summary>The limits that a schema sets for single values: enum, minimum, pattern, lengths, formats.</summary>
 internal static class ValueLimits
 {
-    public static IEnumerable<FieldFault> FindFaults(JsonObject schema, JsonNode value, string path)
+    public static IEnumerable<FieldError> FindFaults(JsonObject schema, JsonNode value, string path)
     {
         if (schema["enum"] is JsonArray allowed && !allowed.Any(each => JsonFields.AreSame(each, value)))
-            yield return FieldFault.NotSupported(path, value, allowed);
+            yield return FieldError.NotSupported(path, value, allowed);
 
         if (value is JsonArray items && schema.Number("maxItems") is { } itemsMax && items.Count > itemsMax)
-            yield return FieldFault.TooMany(path, items.Count, itemsMax);
+            yield return FieldError.TooMany(path, items.Count, itemsMax);
         if (JsonFields.AsText(value) is { } letters && schema.Number("maxLength") is { } lettersMax
             && letters.EnumerateRunes().Count() > lettersMax)
         {
-            yield return FieldFault.TooLong(path, lettersMax);
+            yield return FieldError.TooLong(path, lettersMax);
             yield break;
         }
 
@@ -36,8 +36,8 @@ internal static class ValueLimits
         foreach (string finding in findings)
         {
             yield return shown is null
-                ? new FieldFault(path, "FieldValueInvalid", $"Invalid value: {Count(value)}: {path} in body {finding}")
-                : FieldFault.Invalid(path, shown, $"{path} in body {finding}");
+                ? new FieldError(path, "FieldValueInvalid", $"Invalid value: {Count(value)}: {path} in body {finding}")
+                : FieldError.Invalid(path, shown, $"{path} in body {finding}");
         }
     }
 

@@ -74,7 +74,8 @@ internal static class BuiltInTypes
         },
         Of(EventGroup, "Event", "events", "ev") with
         {
-            StoragePrefix = "/registry/events/", Columns = BuiltInColumns.Events, Conversion = EventForms.Conversion,
+            StoragePrefix = "/registry/events/", Columns = BuiltInColumns.Events, Conversion =
+                EventConverter.Conversion,
         },
     ];
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Schemas;
 using Kv.Sandbox.Json;
 
@@ -9,38 +9,38 @@ namespace Kv.Sandbox.ApiServer.Types;
 internal static class CustomTypes
 {
     /// <summary>Validates a CRD, including its schemas.</summary>
-    public static IReadOnlyList<FieldFault> FindFaults(JsonObject definition)
+    public static IReadOnlyList<FieldError> FindFaults(JsonObject definition)
     {
-        List<FieldFault> faults = [];
+        List<FieldError> faults = [];
         string plural = definition.Text("spec", "names", "plural") ?? "";
         string group = definition.Text("spec", "group") ?? "";
         if (group.Length == 0)
-            faults.Add(FieldFault.Required("spec.group"));
+            faults.Add(FieldError.Required("spec.group"));
         if (plural.Length == 0)
-            faults.Add(FieldFault.Required("spec.names.plural"));
+            faults.Add(FieldError.Required("spec.names.plural"));
         if (definition.Text("spec", "names", "kind") is not { Length: > 0 })
-            faults.Add(FieldFault.Required("spec.names.kind"));
+            faults.Add(FieldError.Required("spec.names.kind"));
         if (definition.Text("spec", "scope") is not ("Namespaced" or "Cluster"))
         {
-            faults.Add(FieldFault.NotSupported("spec.scope", definition.At("spec", "scope"), ["Cluster",
+            faults.Add(FieldError.NotSupported("spec.scope", definition.At("spec", "scope"), ["Cluster",
                 "Namespaced"]));
         }
 
         if (definition.Text("metadata", "name") != $"{plural}.{group}")
         {
-            faults.Add(FieldFault.Invalid(
+            faults.Add(FieldError.Invalid(
                 "metadata.name", definition.At("metadata", "name"), "must be spec.names.plural+\".\"+spec.group"));
         }
 
         JsonObject[] versions = [.. definition.Items("spec", "versions")];
         if (versions.Count(version => version.Flag("storage")) != 1)
         {
-            faults.Add(FieldFault.Invalid("spec.versions", versions.Length,
+            faults.Add(FieldError.Invalid("spec.versions", versions.Length,
                 "must have exactly one version marked as storage version"));
         }
 
         if (definition.Text("spec", "conversion", "strategy") is { } strategy and not "None")
-            faults.Add(FieldFault.NotSupported("spec.conversion.strategy", strategy, ["None"]));
+            faults.Add(FieldError.NotSupported("spec.conversion.strategy", strategy, ["None"]));
         foreach ((int index, JsonObject version) in versions.Index())
             faults.AddRange(FindFaults(version, $"spec.versions[{index}]"));
         return faults;
@@ -71,25 +71,25 @@ internal static class CustomTypes
         ];
     }
 
-    private static IEnumerable<FieldFault> FindFaults(JsonObject version, string path)
+    private static IEnumerable<FieldError> FindFaults(JsonObject version, string path)
     {
         if (version.Text("name") is not { Length: > 0 })
-            yield return FieldFault.Required(path + ".name");
+            yield return FieldError.Required(path + ".name");
         string schemaPath = path + ".schema.openAPIV3Schema";
         if (SchemaOf(version) is not { } schema)
         {
-            yield return FieldFault.Required(schemaPath, "schemas are required");
+            yield return FieldError.Required(schemaPath, "schemas are required");
             yield break;
         }
 
-        SchemaReader.Read(schema, schemaPath, out IReadOnlyList<FieldFault> faults);
-        foreach (FieldFault fault in faults)
+        SchemaReader.Read(schema, schemaPath, out IReadOnlyList<FieldError> faults);
+        foreach (FieldError fault in faults)
             yield return fault;
         foreach ((int index, JsonObject column) in version.Items("additionalPrinterColumns").Index())
         {
             if (!ColumnPath.TryParse(column.Text("jsonPath") ?? "", out _))
             {
-                yield return FieldFault.Invalid(
+                yield return FieldError.Invalid(
                     $"{path}.additionalPrinterColumns[{index}].jsonPath", column.Text("jsonPath"), "is not understood");
             }
         }

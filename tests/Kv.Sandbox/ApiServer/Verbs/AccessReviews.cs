@@ -32,7 +32,7 @@ internal sealed class AccessReviews(ServerParts parts)
         string plural = resource.Text("resource") ?? "";
         if (resource.Text("subresource") is { Length: > 0 } subresource)
             plural += "/" + subresource;
-        var question = new AccessQuestion(
+        var question = new AccessRequest(
             resource.Text("verb") ?? path.Text("verb") ?? "",
             resource.Text("group") ?? "",
             plural,

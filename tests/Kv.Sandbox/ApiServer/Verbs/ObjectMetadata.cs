@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Patches;
 using Kv.Sandbox.ApiServer.Rules;
 using Kv.Sandbox.ApiServer.Types;
@@ -76,13 +76,13 @@ internal static class ObjectMetadata
         return !hasGrace && !hasContent;
     }
 
-    public static IEnumerable<FieldFault> FindFaults(JsonObject value, JsonObject? old)
+    public static IEnumerable<FieldError> FindFaults(JsonObject value, JsonObject? old)
     {
         string[] finalizers = [.. value.Texts("metadata", "finalizers")];
         if (old.Text("metadata", "deletionTimestamp") is not null
             && finalizers.Except(old.Texts("metadata", "finalizers")).ToArray() is { Length: > 0 } added)
         {
-            yield return FieldFault.Forbidden("metadata.finalizers",
+            yield return FieldError.Forbidden("metadata.finalizers",
                 "no new finalizers can be added if the object is being deleted, found new finalizers "
                 + $"[\"{string.Join("\", \"", added)}\"]");
         }
@@ -94,7 +94,7 @@ internal static class ObjectMetadata
             {
                 if (owner.Text(field) is not { Length: > 0 })
                 {
-                    yield return FieldFault.Invalid($"metadata.ownerReferences[{index}].{field}", "",
+                    yield return FieldError.Invalid($"metadata.ownerReferences[{index}].{field}", "",
                         $"{field} must not be empty");
                 }
             }
@@ -102,7 +102,7 @@ internal static class ObjectMetadata
 
         if (owners.Count(owner => owner.Flag("controller")) > 1)
         {
-            yield return FieldFault.Invalid("metadata.ownerReferences", owners.Length,
+            yield return FieldError.Invalid("metadata.ownerReferences", owners.Length,
                 "Only one reference can have Controller set to true");
         }
     }

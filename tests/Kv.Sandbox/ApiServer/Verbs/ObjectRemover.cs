@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Kv.Kubernetes.Json;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.Json;

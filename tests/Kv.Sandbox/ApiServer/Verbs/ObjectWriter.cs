@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Patches;
 using Kv.Sandbox.ApiServer.Rules;
 using Kv.Sandbox.ApiServer.Storage;
@@ -89,7 +89,7 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         served["apiVersion"] = type.ApiVersion;
         served["kind"] = type.Kind;
         if (type.Schema is not null)
-            Schemas.SchemaFilling.Fill(type.Schema, served);
+            Schemas.SchemaDefaulting.Fill(type.Schema, served);
         return served;
     }
 
@@ -191,7 +191,7 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
             if (type.AllowsUnconditionalUpdate)
                 return;
             throw RefusedException.Invalid(type, name,
-                [FieldFault.Invalid("metadata.resourceVersion", 0, "must be specified for an update")]);
+                [FieldError.Invalid("metadata.resourceVersion", 0, "must be specified for an update")]);
         }
 
         if (version != current.Value.Text("metadata", "resourceVersion"))
@@ -212,14 +212,14 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
     /// <summary>Prunes, defaults and validates the object.</summary>
     private static void Complete(ResourceType type, JsonObject value, JsonObject? old, WriteOptions options)
     {
-        List<FieldFault> faults = [.. ObjectMetadata.FindFaults(value, old)];
+        List<FieldError> faults = [.. ObjectMetadata.FindFaults(value, old)];
         if (old is null)
             faults.AddRange(ObjectNames.FindFaults(type, value));
         if (type.Schema is not null)
         {
-            IReadOnlyList<string> unknown = Schemas.SchemaFilling.Prune(type.Schema, value);
+            IReadOnlyList<string> unknown = Schemas.SchemaDefaulting.Prune(type.Schema, value);
             ReportUnknown(unknown, options);
-            Schemas.SchemaFilling.Fill(type.Schema, value);
+            Schemas.SchemaDefaulting.Fill(type.Schema, value);
             faults.AddRange(new Schemas.SchemaValidator("").Validate(type.Schema, value, old));
         }
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Grpc.Core;
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Requests;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.ApiServer.Types;
@@ -19,7 +19,7 @@ internal sealed class WatchStream
     private readonly ObjectReader _reader;
     private readonly ApiCall _call;
     private readonly Selectors _selectors;
-    private readonly TableForm? _table;
+    private readonly TableConverter? _table;
     private bool _hasSentColumns;
 
     public WatchStream(ServerParts parts, ObjectReader reader, ApiCall call)
@@ -28,7 +28,7 @@ internal sealed class WatchStream
         _reader = reader;
         _call = call;
         _selectors = Selectors.Parse(call.Query("labelSelector"), call.Query("fieldSelector"));
-        _table = TableForm.Of(call);
+        _table = TableConverter.Of(call);
     }
 
     /// <summary>Streams until the client disconnects, the watch times out, or its revision is compacted.</summary>

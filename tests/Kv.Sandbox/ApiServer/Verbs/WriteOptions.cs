@@ -1,4 +1,4 @@
-using Kv.Sandbox.ApiServer.Answers;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Patches;
 using Kv.Sandbox.ApiServer.Requests;
 using Kv.Sandbox.ApiServer.Types;

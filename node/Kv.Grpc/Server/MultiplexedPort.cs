@@ -1,0 +1,180 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Text;
+using System.Threading.Channels;
+using Microsoft.AspNetCore.Connections;
+
+namespace Kv.Grpc;
+
+/// <summary>Serves HTTP/1.1 and HTTP/2 on one port. It peeks at the first bytes of each connection and passes the
+/// connection to the matching server; only HTTP/2 begins with <c>PRI</c>. With TLS the handshake comes first, and ALPN
+/// decides if the client uses it.
+/// <code>
+///                                     first bytes   ┌─ "PRI" ──► Http2Server
+///   socket ─ accept ─ (handshake) ─────────────────►┤
+///                                                   └─ others ─► Kestrel
+/// </code></summary>
+internal sealed class MultiplexedPort(
+    IConnectionListenerFactory sockets, GrpcEndPoint wanted, TimeSpan firstBytesTimeout) : IAsyncDisposable
+{
+    // Both servers normally accept immediately. If one falls behind, this many classified connections queue here, and
+    // later ones wait in the socket's backlog.
+    private const int AcceptedMax = 1024;
+
+    // The response to plaintext requests on a TLS port. A browser displays it; grpc-go reports that it looks like
+    // HTTP/1.
+    private static readonly byte[] InClear = PlaintextRejection("This port requires TLS: use https.\n");
+
+    private readonly Channel<ConnectionContext> _http1 = Channel.CreateBounded<ConnectionContext>(AcceptedMax);
+    private readonly Channel<ConnectionContext> _http2 = Channel.CreateBounded<ConnectionContext>(AcceptedMax);
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Lock _gate = new();
+    private readonly HashSet<Task> _sorting = [];
+    private IConnectionListener? _listener;
+    private Task _accepting = Task.CompletedTask;
+
+    /// <summary>The bound address. If port 0 was requested, it has the port that the system assigned.</summary>
+    public EndPoint EndPoint => _listener?.EndPoint ?? wanted.Address;
+
+    /// <exception cref="IOException">The address is in use or cannot be bound.</exception>
+    public async Task BindAsync(CancellationToken cancelled)
+    {
+        try
+        {
+            _listener = await sockets.BindAsync(wanted.Address, cancelled);
+        }
+        catch (Exception fault) when (fault is AddressInUseException or SocketException)
+        {
+            throw new IOException($"listen {wanted.Address}: bind: {fault.Message}", fault);
+        }
+
+        _accepting = AcceptAsync(_listener);
+    }
+
+    /// <summary>Returns the next connection that uses the given protocol, or null after the port has been unbound.
+    /// </summary>
+    public async ValueTask<ConnectionContext?> NextAsync(bool isHttp2, CancellationToken cancelled)
+    {
+        ChannelReader<ConnectionContext> reader = (isHttp2 ? _http2 : _http1).Reader;
+        while (await reader.WaitToReadAsync(cancelled))
+        {
+            if (reader.TryRead(out ConnectionContext? connection))
+                return connection;
+        }
+
+        return null;
+    }
+
+    /// <summary>Stops accepting connections, and closes those whose protocol is not known yet.</summary>
+    public async Task UnbindAsync()
+    {
+        await _stop.CancelAsync();
+        if (_listener is not null)
+            await _listener.UnbindAsync();
+        await _accepting;
+        await Task.WhenAll(Sorting());
+        _http1.Writer.TryComplete();
+        _http2.Writer.TryComplete();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_listener is not null)
+            await _listener.DisposeAsync();
+        _stop.Dispose();
+    }
+
+    private Task[] Sorting()
+    {
+        lock (_gate)
+            return [.. _sorting];
+    }
+
+    private async Task AcceptAsync(IConnectionListener listener)
+    {
+        await wanted.Ready.WaitAsync(_stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!wanted.Ready.IsCompletedSuccessfully)
+            return;
+        while (await listener.AcceptAsync() is { } connection)
+        {
+            Task sorting = DetectProtocolAsync(connection);
+            if (sorting.IsCompleted)
+                continue;
+            lock (_gate)
+                _sorting.Add(sorting);
+            _ = ForgetAsync(sorting);
+        }
+    }
+
+    private async Task ForgetAsync(Task sorting)
+    {
+        await sorting;
+        lock (_gate)
+            _sorting.Remove(sorting);
+    }
+
+    [SuppressMessage("Design", "CA1031:Do not catch general exception types",
+        Justification = "Top of a connection: whatever its first bytes lead to ends it and no other.")]
+    private async Task DetectProtocolAsync(ConnectionContext accepted)
+    {
+        ConnectionContext connection = accepted;
+        try
+        {
+            using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+            patience.CancelAfter(firstBytesTimeout);
+            if (wanted.Tls is not null)
+                connection = await SecureAsync(accepted, wanted.Tls, patience.Token);
+            bool isHttp2 = connection is SecuredConnection secured
+                ? await DetectTlsProtocolAsync(secured, patience.Token)
+                : await FirstBytes.AreHttp2Async(connection.Transport.Input, patience.Token);
+            await (isHttp2 ? _http2 : _http1).Writer.WriteAsync(connection, _stop.Token);
+        }
+        catch (AuthenticationException)
+        {
+            await connection.DisposeAsync(); // close gracefully so that the client sees the error
+        }
+        catch (Exception)
+        {
+            connection.Abort();
+            await connection.DisposeAsync();
+        }
+    }
+
+    private static byte[] PlaintextRejection(string text) => Encoding.ASCII.GetBytes(
+        "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\n"
+        + $"Content-Length: {text.Length}\r\n\r\n{text}");
+
+    private async Task<ConnectionContext> SecureAsync(
+        ConnectionContext plain, IServerTls tls, CancellationToken cancelled)
+    {
+        await Task.Yield(); // keep the expensive handshake out of the accept loop
+        (bool areTls, bool areText) = await FirstBytes.AreTlsAsync(plain.Transport.Input, cancelled);
+        if (areTls)
+        {
+            var stream = new PipeStream(plain.Transport);
+            return new SecuredConnection(plain, await tls.AuthenticateAsync(stream, plain.RemoteEndPoint, cancelled));
+        }
+
+        if (wanted.AllowsClearText)
+            return plain;
+
+        const string Reason = "tls: first record does not look like a TLS handshake";
+        tls.OnRefused(plain.RemoteEndPoint, Reason);
+        if (areText)
+            await plain.Transport.Output.WriteAsync(InClear, cancelled);
+        throw new AuthenticationException(Reason);
+    }
+
+    private static async ValueTask<bool> DetectTlsProtocolAsync(
+        SecuredConnection connection, CancellationToken cancelled)
+    {
+        if (connection.IsHttp2 is { } agreed)
+            return agreed;
+        bool isHttp2 = await FirstBytes.AreHttp2Async(connection.Transport.Input, cancelled);
+        connection.Speaks(isHttp2 ? SslApplicationProtocol.Http2 : SslApplicationProtocol.Http11);
+        return isHttp2;
+    }
+}

@@ -1,0 +1,22 @@
+using Kv.Raft;
+using Kv.Storage.Log;
+
+namespace Kv.Replication;
+
+/// <summary>Writes a batch to the WAL in the required order: the snapshot, the entries, then the hard state. The caller
+/// syncs.</summary>
+public sealed class RaftBatchWriter(LogWriter log, SnapshotFiles snapshots)
+{
+    public LogWriter Log => log;
+
+    public void Append(RaftBatch turn)
+    {
+        Output output = turn.Output;
+        if (output.Snapshot is { } snapshot)
+            snapshots.RecordReceived(log, snapshot);
+        foreach (Entry entry in output.Entries)
+            log.AppendEntry((int)entry.Type, entry.Term, entry.Index, entry.Data.Span);
+        if (turn.HardState is { } state)
+            log.AppendState(new LogState(state.Term, state.Vote.Value, state.Commit));
+    }
+}

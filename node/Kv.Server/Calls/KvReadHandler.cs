@@ -1,0 +1,215 @@
+using System.Buffers;
+using System.Diagnostics;
+using Grpc.Core;
+using Kv.Grpc;
+using Kv.Server.Membership;
+using Kv.Server.Observers;
+using Kv.Server.Tracing;
+using Kv.Store;
+
+namespace Kv.Server.Calls;
+
+/// <summary>Handles Range, RangeStream and read-only transactions. Responses are copied from the store's pages to the
+/// connection in chunks, as fast as the client reads, so even a huge response needs little memory. A small response
+/// that needs no waiting is written on the thread that read the request.
+/// <para>The steps follow etcd's order: validate the request, wait for the read index, then authenticate and authorize.
+/// Auth comes last because this member may not yet have applied a user or permission added through another member.
+/// </para></summary>
+internal sealed class KvReadHandler(
+    MvccStore store,
+    LinearizableReads reads,
+    Authorizer gate,
+    AuthStore auth,
+    ResponseHeaders headers,
+    LearnerRule learner,
+    ReadObserver observer,
+    int messageBytes)
+{
+    // Responses up to this size are written in one piece. A connection's pipe buffers about this much anyway.
+    private const int WholeBytesMax = 64 * 1024;
+    private const int PieceBytes = 32 * 1024;
+
+    // The most bytes of a chunked response that are in flight at once.
+    private const int InFlightBytes = WholeBytesMax + (2 * PieceBytes);
+
+    private static readonly Method<byte[], RangeReply> RangeStreamMethod = new(
+        MethodType.ServerStreaming,
+        "etcdserverpb.KV",
+        "RangeStream",
+        Marshallers.Create(static message => message, static message => message),
+        new Marshaller<RangeReply>(WriteStreamed, static _ => throw new NotSupportedException()));
+
+    public ValueTask<Status> RangeAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
+    {
+        if (!request.IsSingleSegment)
+            request = new ReadOnlySequence<byte>(request.ToArray());
+        ReadOnlySpan<byte> body = request.FirstSpan;
+        if (call.WaitedFor is ReadRound round)
+            return AnswerAfter(round, body, call, reply);
+        KvError error = RequestChecks.Range(body);
+        if (error != KvError.None)
+            return new ValueTask<Status>(GrpcErrors.ToStatus(error));
+
+        RangeRequestView.TryRead(body, out RangeRequestView range);
+        if (!range.IsSerializable && !reads.IsConfirmed)
+            return ConfirmAndAnswerAsync(request, call, reply);
+
+        using Activity? span = ReadSpan.Begin(ReadSpan.Range, range.IsSerializable);
+        return Answer(body, call, reply, span);
+    }
+
+    /// <summary>Serves a read-only transaction without going through the Raft log.</summary>
+    public async ValueTask<Status> TxnAsync(ReadOnlyMemory<byte> request, GrpcCall call, MessageWriter reply)
+    {
+        bool isSerializable = RequestChecks.IsSerializable(request.Span);
+        using Activity? span = ReadSpan.Begin(ReadSpan.Txn, isSerializable);
+        if (!isSerializable)
+            await reads.ConfirmAsync();
+        KvError error = gate.Identify(call, out Caller caller);
+        if (error == KvError.None)
+            error = gate.CheckTxn(caller, request.Span);
+        int ranges = 0;
+        if (error == KvError.None)
+            error = store.ReadTxn(request.Span, headers.ForReply(), reply, out ranges);
+
+        // An empty transaction succeeds even for an anonymous caller.
+        error = error == KvError.None && caller.IsAnonymous
+            ? gate.CheckTxn(caller, request.Span)
+            : Recheck(caller, error);
+        ReadSpan.End(span, error);
+        observer.OnTxn(call, error, ranges);
+        return GrpcErrors.ToStatus(error);
+    }
+
+    public ServerServiceDefinition BindRangeStream() =>
+        ServerServiceDefinition.CreateBuilder().AddMethod(RangeStreamMethod, StreamAsync).Build();
+
+    private static void WriteStreamed(RangeReply part, SerializationContext context)
+    {
+        context.SetPayloadLength(checked((int)part.EncodedBytes));
+        part.WriteTo(context.GetBufferWriter());
+        context.Complete();
+    }
+
+    private ValueTask<Status> ConfirmAndAnswerAsync(
+        ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
+    {
+        if (learner.IsLearner)
+            return new ValueTask<Status>(GrpcErrors.ToStatus(KvError.NotSupportedForLearner));
+        ReadRound round = reads.Join();
+        return call.Span is null && round.Calls.TryAdd(call)
+            ? new ValueTask<Status>(WaitingCalls.Waits)
+            : WaitAndAnswerAsync(round, request.ToArray(), call, reply);
+    }
+
+    // Resumes a call that was parked on a read round. The request is already validated. There is no span, because
+    // traced calls await the round instead of being parked.
+    private ValueTask<Status> AnswerAfter(
+        ReadRound round, ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply)
+    {
+        KvError error = LinearizableReads.ErrorOf(round.Outcome);
+        return error == KvError.None
+            ? Answer(request, call, reply, span: null)
+            : new ValueTask<Status>(GrpcErrors.ToStatus(error));
+    }
+
+    private async ValueTask<Status> WaitAndAnswerAsync(
+        ReadRound round, byte[] request, GrpcCall call, MessageWriter reply)
+    {
+        using Activity? span = ReadSpan.Begin(ReadSpan.Range, isSerializable: false);
+        await LinearizableReads.WaitAsync(round);
+        return await Answer(request, call, reply, span);
+    }
+
+    private ValueTask<Status> Answer(ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply, Activity? span)
+    {
+        KvError error = CheckRange(call, request, out Caller caller);
+        if (error != KvError.None)
+        {
+            ReadSpan.End(span, error);
+            return new ValueTask<Status>(GrpcErrors.ToStatus(error));
+        }
+
+        RangeReply answer = store.Range(request, headers.ForReply());
+        error = Recheck(caller, answer.Error);
+        bool isWhole = answer.EncodedBytes <= WholeBytesMax;
+        if (error == KvError.None && !isWhole && !call.TryHold(answer.HeldBytes + InFlightBytes))
+            error = KvError.Overloaded;
+        if (error == KvError.None && isWhole)
+            answer.WriteTo(reply);
+        ReadSpan.End(span, error, answer.EncodedBytes);
+        observer.OnRange(call, error, answer.EncodedBytes);
+        if (error == KvError.None && !isWhole)
+            return StreamWholeAsync(answer, reply);
+        answer.Dispose();
+        return new ValueTask<Status>(GrpcErrors.ToStatus(error));
+    }
+
+    private static async ValueTask<Status> StreamWholeAsync(RangeReply answer, MessageWriter reply)
+    {
+        using (answer)
+        {
+            reply.DeclareLength(answer.EncodedBytes);
+            while (true)
+            {
+                int copied = answer.CopyTo(reply.GetSpan(PieceBytes));
+                if (copied == 0)
+                    return Status.DefaultSuccess;
+                reply.Advance(copied);
+                await reply.FlushAsync();
+            }
+        }
+    }
+
+    private async Task StreamAsync(byte[] request, IServerStreamWriter<RangeReply> responses, ServerCallContext context)
+    {
+        GrpcErrors.ThrowIfRefused(RequestChecks.RangeStream(request));
+        bool isSerializable = IsSerializable(request);
+        using Activity? span = ReadSpan.Begin(ReadSpan.RangeStream, isSerializable);
+        if (!isSerializable)
+            await reads.ConfirmAsync();
+        GrpcErrors.ThrowIfRefused(CheckRange(context, request, out Caller caller));
+
+        observer.OnRangeStream();
+        RangeStream stream = store.OpenStream(request, messageBytes);
+        for (bool isFirst = true; !stream.IsDone; isFirst = false)
+        {
+            Task taken;
+            using (RangeReply part = stream.Next(headers.ForReply()))
+            {
+                GrpcErrors.ThrowIfRefused(Recheck(caller, part.Error));
+                if (isFirst && stream.HeldBytes > 0 && !((GrpcCall)context).TryHold(stream.HeldBytes))
+                    throw GrpcErrors.ToException(KvError.Overloaded);
+                taken = responses.WriteAsync(part, context.CancellationToken);
+            }
+
+            await taken; // the part is already copied, so a slow client pins no pages
+        }
+    }
+
+    private static bool IsSerializable(byte[] request)
+    {
+        RangeRequestView.TryRead(request, out RangeRequestView range);
+        return range.IsSerializable;
+    }
+
+    private KvError CheckRange(ServerCallContext call, ReadOnlySpan<byte> request, out Caller caller)
+    {
+        KvError error = gate.Identify(call, out caller);
+        if (error != KvError.None || gate.IsAuthDisabled)
+            return error;
+        RangeRequestView.TryRead(request, out RangeRequestView range);
+        return gate.CheckRead(caller, range.Key, range.RangeEnd);
+    }
+
+    // Permissions may have changed during the read. An anonymous caller gets here only if auth was enabled during the
+    // read.
+    private KvError Recheck(Caller caller, KvError error)
+    {
+        if (error != KvError.None || gate.IsAuthDisabled)
+            return error;
+        if (caller.IsAnonymous)
+            return KvError.UserEmpty;
+        return caller.AuthRevision == auth.Revision ? KvError.None : KvError.AuthOldRevision;
+    }
+}

@@ -1,0 +1,153 @@
+using System.Threading.Channels;
+using Etcdserverpb;
+using Grpc.Core;
+using Kv.Server.Observers;
+using Kv.Store;
+using Kv.Store.Watching;
+
+namespace Kv.Server.Calls;
+
+/// <summary>One Watch call. Reading and writing are independent, so a client that stops sending requests still gets its
+/// events. One exception bounds memory use: if the client stops reading responses, the server stops reading its
+/// requests until it catches up (<see cref="WatchStream.IsSaturated"/>).</summary>
+internal sealed class WatchSession
+{
+    private readonly Authorizer _gate;
+    private readonly WatchObserver _observer;
+    private readonly ServerCallContext _context;
+    private readonly WatchStream _stream;
+
+    // Wake-up signals that hold at most one item: _ready when there may be responses to send, _room when requests may
+    // be read again.
+    private readonly Channel<bool> _ready = CreateSignal();
+    private readonly Channel<bool> _room = CreateSignal();
+    private int _isHeldBack;
+
+    public WatchSession(WatchHub hub, Authorizer gate, WatchObserver observer, ServerCallContext context)
+    {
+        _gate = gate;
+        _observer = observer;
+        _context = context;
+        _stream = hub.OpenStream(() => _ready.Writer.TryWrite(true));
+    }
+
+    /// <summary>Runs until the client cancels the call or sends a malformed request.</summary>
+    public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchOutput> responses)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken);
+        Task listening = ListenAsync(requests, ended.Token);
+
+        // Wakes the write loop, which ends the call if the reading task failed. A continuation guarantees that the task
+        // is already faulted when the loop checks it.
+        _ = listening.ContinueWith(
+            _ => _ready.Writer.TryWrite(true),
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+        try
+        {
+            while (true)
+            {
+                long begunAt = WatchObserver.Begin();
+                while (_stream.TryRead(out WatchOutput? output))
+                {
+                    ResumeReading();
+                    await responses.WriteAsync(output, _context.CancellationToken);
+                    begunAt = _observer.OnSent(output, begunAt);
+                }
+
+                ResumeReading();
+                if (listening.IsFaulted)
+                    await listening;
+                await _ready.Reader.ReadAsync(_context.CancellationToken);
+            }
+        }
+        catch (OperationCanceledException) when (_context.CancellationToken.IsCancellationRequested)
+        {
+            throw GrpcErrors.ToException(KvError.WatchCanceled);
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            _stream.Close();
+        }
+    }
+
+    private static Channel<bool> CreateSignal() => Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+
+    private async Task ListenAsync(IAsyncStreamReader<WatchRequest> requests, CancellationToken ended)
+    {
+        try
+        {
+            while (await requests.MoveNext(ended))
+            {
+                Pass(requests.Current);
+                while (_stream.IsSaturated)
+                    await UntilRoomAsync(ended);
+            }
+        }
+        catch (RpcException)
+        {
+            _observer.OnReceiveFailed();
+            throw;
+        }
+    }
+
+    // Checks the stream again after setting the flag. Otherwise a wake-up just before the flag was set would be lost.
+    private async Task UntilRoomAsync(CancellationToken ended)
+    {
+        Interlocked.Exchange(ref _isHeldBack, 1);
+        if (_stream.IsSaturated || Interlocked.Exchange(ref _isHeldBack, 0) == 0)
+            await _room.Reader.ReadAsync(ended);
+    }
+
+    // Resumes reading requests. Anything that frees buffer space wakes the write loop, which calls this.
+    private void ResumeReading()
+    {
+        if (Volatile.Read(ref _isHeldBack) == 1
+            && !_stream.IsSaturated
+            && Interlocked.Exchange(ref _isHeldBack, 0) == 1)
+        {
+            _room.Writer.TryWrite(true);
+        }
+    }
+
+    private void Pass(WatchRequest request)
+    {
+        switch (request.RequestUnionCase)
+        {
+            case WatchRequest.RequestUnionOneofCase.CreateRequest:
+                var create = WatchCreate.From(request.CreateRequest);
+                _stream.Create(create, _gate.IsAuthDisabled ? null : ReasonToRefuse);
+                break;
+            case WatchRequest.RequestUnionOneofCase.CancelRequest:
+                _stream.Cancel(request.CancelRequest.WatchId);
+                break;
+            case WatchRequest.RequestUnionOneofCase.ProgressRequest:
+                _stream.RequestProgress();
+                break;
+            default:
+                break; // as in etcd, an unknown request type is ignored
+        }
+    }
+
+    // Checks the range that will actually be watched, not the range as written in the request. Permission for one key
+    // must not give access to all keys after it (GHSA-xg4h-6gfc-h4m8).
+    private string? ReasonToRefuse(WatchRange range)
+    {
+        Status status;
+        try
+        {
+            status = GrpcErrors.ToStatus(_gate.CheckRead(_gate.Identify(_context), range));
+        }
+        catch (RpcException refused)
+        {
+            status = refused.Status;
+        }
+
+        return status.StatusCode == StatusCode.OK
+            ? null
+            : $"rpc error: code = {status.StatusCode} desc = {status.Detail}";
+    }
+}

@@ -1,0 +1,160 @@
+using Etcdserverpb;
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Grpc.Local;
+using Mvccpb;
+using V3electionpb;
+
+namespace Kv.Server.Coordination;
+
+/// <summary>The Election service. The first candidate in the election's <see cref="WaiterQueue"/> is the leader, and
+/// its key holds the proclaimed value.</summary>
+internal sealed class ElectionGrpcService(LocalCallInvoker server) : Election.ElectionBase
+{
+    private const string NoLeader = "election: no leader";
+    private const string NotLeader = "election: not leader";
+    private const string LeaderMissing = "\"leader\" field must be provided";
+    private const string ObservedTooShort = "election: observe closed early";
+
+    public override Task<CampaignResponse> Campaign(CampaignRequest request, ServerCallContext context) =>
+        CoordinationErrors.MapErrorsAsync(CampaignAsync(request, context));
+
+    public override Task<ProclaimResponse> Proclaim(ProclaimRequest request, ServerCallContext context) =>
+        CoordinationErrors.MapErrorsAsync(ProclaimAsync(request, context));
+
+    public override Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context) =>
+        CoordinationErrors.MapErrorsAsync(LeaderAsync(request, context));
+
+    public override Task<ResignResponse> Resign(ResignRequest request, ServerCallContext context) =>
+        CoordinationErrors.MapErrorsAsync(ResignAsync(request, context));
+
+    /// <summary>Streams the current leader, then every change of the leader or its value.</summary>
+    public override async Task Observe(
+        LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
+    {
+        CancellationToken cancelled = context.CancellationToken;
+        var store = new LocalStoreClient(server, context);
+        var line = new WaiterQueue(store, request.Name);
+        try
+        {
+            while (true)
+            {
+                RangeResponse first = await line.FirstAsync(cancelled);
+                WatchedKey leader = first.Kvs.Count > 0
+                    ? new WatchedKey(first.Header, first.Kvs[0], IsDeleted: false)
+                    : await line.NextPutAsync(first.Header.Revision, cancelled);
+                await responseStream.WriteAsync(Tell(leader), cancelled);
+                await FollowAsync(store, leader, responseStream, cancelled);
+            }
+        }
+        catch (RpcException)
+        {
+            throw CoordinationErrors.Refuse(ObservedTooShort);
+        }
+    }
+
+    private static async Task FollowAsync(
+        LocalStoreClient store, WatchedKey leader, IServerStreamWriter<LeaderResponse> responses,
+        CancellationToken cancelled)
+    {
+        using var events = new KeyEventReader(
+            store, leader.Kv.Key, ByteString.Empty, leader.Header.Revision + 1, cancelled);
+        while (await events.NextAsync() is { IsDeleted: false } changed)
+            await responses.WriteAsync(Tell(changed), cancelled);
+    }
+
+    private static LeaderResponse Tell(WatchedKey leader) => new() { Header = leader.Header, Kv = leader.Kv };
+
+    private static LeaderKey Require(LeaderKey? leader) => leader ?? throw CoordinationErrors.Refuse(LeaderMissing);
+
+    private async Task<CampaignResponse> CampaignAsync(CampaignRequest request, ServerCallContext context)
+    {
+        var store = new LocalStoreClient(server, context);
+        long lease = await store.LeaseOrNewAsync(request.Lease);
+        var line = new WaiterQueue(store, request.Name);
+        ByteString key = line.KeyOf(lease);
+        TxnResponse entered = await store.TxnAsync(new TxnRequest
+        {
+            Compare = { Conditions.WasCreatedAt(key, revision: 0) },
+            Success = { Put(key, request.Value, lease) },
+            Failure = { new RequestOp { RequestRange = new RangeRequest { Key = key } } },
+        });
+        var own = new LeaderKey { Name = request.Name, Key = key, Rev = entered.Header.Revision, Lease = lease };
+        KeyValue? before = entered.Succeeded ? null : entered.Responses[0].ResponseRange.Kvs[0];
+        if (before is not null)
+            own.Rev = before.CreateRevision;
+        try
+        {
+            if (before is not null && !before.Value.Equals(request.Value))
+                await ProclaimAsync(store, own, lease, request.Value);
+        }
+        catch (RpcException)
+        {
+            await ResignAsync(store, own);
+            throw;
+        }
+
+        // The key is deleted only on cancellation. After any other failure, a retry with the same lease keeps its place
+        // in the queue.
+        try
+        {
+            await line.UntilFirstAsync(own.Rev, context.CancellationToken);
+        }
+        catch (OperationCanceledException)
+        {
+            await ResignAsync(store, own);
+            throw;
+        }
+
+        return new CampaignResponse { Header = entered.Header, Leader = own };
+    }
+
+    private async Task<ProclaimResponse> ProclaimAsync(ProclaimRequest request, ServerCallContext context)
+    {
+        LeaderKey leader = Require(request.Leader);
+        var store = new LocalStoreClient(server, context);
+        long lease = await store.LeaseOrNewAsync(leader.Lease);
+        return new ProclaimResponse { Header = await ProclaimAsync(store, leader, lease, request.Value) };
+    }
+
+    private async Task<LeaderResponse> LeaderAsync(LeaderRequest request, ServerCallContext context)
+    {
+        var line = new WaiterQueue(new LocalStoreClient(server, context), request.Name);
+        RangeResponse first = await line.FirstAsync(context.CancellationToken);
+        return first.Kvs.Count > 0
+            ? new LeaderResponse { Header = first.Header, Kv = first.Kvs[0] }
+            : throw CoordinationErrors.Refuse(NoLeader);
+    }
+
+    private async Task<ResignResponse> ResignAsync(ResignRequest request, ServerCallContext context)
+    {
+        LeaderKey leader = Require(request.Leader);
+        return new ResignResponse { Header = await ResignAsync(new LocalStoreClient(server, context), leader) };
+    }
+
+    private static async Task<ResponseHeader> ProclaimAsync(
+        LocalStoreClient store, LeaderKey leader, long lease, ByteString value)
+    {
+        TxnResponse said = await store.TxnAsync(new TxnRequest
+        {
+            Compare = { Conditions.WasCreatedAt(leader.Key, leader.Rev) },
+            Success = { Put(leader.Key, value, lease) },
+        });
+        return said.Succeeded ? said.Header : throw CoordinationErrors.Refuse(NotLeader);
+    }
+
+    // If the caller is no longer the leader, resigning does nothing and still succeeds.
+    private static async Task<ResponseHeader> ResignAsync(LocalStoreClient store, LeaderKey leader)
+    {
+        var delete = new DeleteRangeRequest { Key = leader.Key };
+        TxnResponse given = await store.TxnAsync(new TxnRequest
+        {
+            Compare = { Conditions.WasCreatedAt(leader.Key, leader.Rev) },
+            Success = { new RequestOp { RequestDeleteRange = delete } },
+        });
+        return given.Header;
+    }
+
+    private static RequestOp Put(ByteString key, ByteString value, long lease) =>
+        new() { RequestPut = new PutRequest { Key = key, Value = value, Lease = lease } };
+}

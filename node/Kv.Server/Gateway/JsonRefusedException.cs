@@ -1,4 +1,0 @@
-namespace Kv.Server.Gateway;
-
-/// <summary>A body is not a valid request. The message uses etcd's wording.</summary>
-internal sealed class JsonRefusedException(string message) : Exception(message);

@@ -1,0 +1,55 @@
+using System.Security.Cryptography.X509Certificates;
+using Kv.Grpc;
+using Kv.Grpc.Tls;
+using Kv.Server.Configuration;
+using Kv.Server.Gateway;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Kv.Server.Http;
+
+/// <summary>Handles non-gRPC requests on client URLs: the endpoints of <see cref="MonitoringEndpoints"/> and, if
+/// enabled, the JSON gateway.</summary>
+/// <param name="isAuthOn">Whether auth is enabled.</param>
+internal sealed class ClientHttpHandler(
+    MonitoringEndpoints site, JsonGateway? gateway, NodeConfiguration configuration, Func<bool> isAuthOn)
+{
+    private readonly HttpAccess _access = new(configuration.Http);
+    private readonly PlainHttpMethod _pages = PlainHttpBridge.ToMethod(
+        (request, cancelled) => site.AnswerClientAsync(request, configuration.Http, cancelled));
+
+    public async ValueTask AnswerAsync(PlainHttpCall call)
+    {
+        if (gateway is null || !GatewayRoutes.Owns(call.Path))
+        {
+            await _pages(call);
+            return;
+        }
+
+        PlainRequest request = PlainHttpBridge.ToRequest(call);
+        if ((_access.Refuse(request) ?? RefuseName(call)) is { } refused)
+        {
+            await PlainHttpBridge.GiveAsync(call, refused);
+            return;
+        }
+
+        foreach ((string name, string value) in _access.OriginHeaders(request))
+            call.ResponseHeaders[name] = value;
+        if (call.Method == "OPTIONS")
+            await PlainHttpBridge.GiveAsync(call, HttpAccess.Preflight);
+        else
+            await gateway.AnswerAsync(call);
+    }
+
+    // Over gRPC, the certificate's common name identifies the user. The gateway ignores it, so return an explicit error
+    // to a client that may rely on it.
+    private PlainResponse? RefuseName(PlainHttpCall call)
+    {
+        if (!configuration.Tls.Client.RequiresCertificates || !isAuthOn())
+            return null;
+        X509Certificate2? certificate = call.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
+        return certificate is null || CertificateNames.CommonName(certificate).Length == 0
+            ? null
+            : PlainResponse.Refuse(400,
+                "The JSON gateway cannot authenticate by a certificate's common name. Send an auth token.");
+    }
+}

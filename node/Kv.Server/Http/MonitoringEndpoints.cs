@@ -1,0 +1,82 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Kv.Server.Configuration;
+using Kv.Server.Metrics;
+
+namespace Kv.Server.Http;
+
+/// <summary>All non-gRPC HTTP endpoints except the JSON gateway, which <see cref="ClientHttpHandler"/> adds.
+/// <code>
+///                               client URLs   metrics URLs
+/// /health /livez /readyz             x             x
+/// /metrics                           x             x
+/// /version                           x
+/// /debug/vars                        x
+/// </code></summary>
+public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node, NodeMetrics metrics)
+{
+    private const string Json = "application/json";
+
+    public async ValueTask<PlainResponse> AnswerClientAsync(
+        PlainRequest request, HttpSettings settings, CancellationToken cancelled)
+    {
+        var access = new HttpAccess(settings);
+        if (access.Refuse(request) is { } refused)
+            return refused;
+        var answer = request.Method == "OPTIONS" ? HttpAccess.Preflight : await AnswerOwnAsync(request, cancelled);
+        return access.OriginHeaders(request)
+            .Aggregate(answer, (before, header) => before.With(header.Name, header.Value));
+    }
+
+    /// <summary>Handles a request on a metrics URL.</summary>
+    public async ValueTask<PlainResponse> AnswerMetricsAsync(PlainRequest request, CancellationToken cancelled) =>
+        await health.TryAnswerAsync(request, cancelled)
+            ?? (request.Path == "/metrics" ? Metrics() : PlainResponse.NotFound());
+
+    private async ValueTask<PlainResponse> AnswerOwnAsync(PlainRequest request, CancellationToken cancelled) =>
+        request.Path switch
+        {
+            "/version" => request.Method == "GET" ? Version(node.Versions) : PlainResponse.OnlyGet(),
+            "/debug/vars" => Variables(),
+            _ => await AnswerMetricsAsync(request, cancelled),
+        };
+
+    private PlainResponse Metrics()
+    {
+        metrics.Health.ScrapesInFlight.Increment();
+        var text = PrometheusText.Write(metrics.Registry);
+        metrics.Health.ScrapesInFlight.Decrement();
+        metrics.Health.CountScrape(200);
+        return new PlainResponse(200, PrometheusText.ContentType, text);
+    }
+
+    internal static PlainResponse Version(NodeVersions versions) =>
+        PlainResponse.Of(200, Json, new JsonObject
+        {
+            ["etcdserver"] = versions.Server,
+            ["etcdcluster"] = versions.Cluster,
+            ["storage"] = versions.Storage,
+        }.ToJsonString());
+
+    /// <summary>The subset of Go's <c>expvar</c> output that applies to this server.</summary>
+    private PlainResponse Variables()
+    {
+        var raft = node.Raft;
+        return PlainResponse.Of(200, Json + "; charset=utf-8", new JsonObject
+        {
+            ["cmdline"] = new JsonArray([.. Environment.GetCommandLineArgs().Select(each => (JsonNode)each)]),
+            ["raft.status"] = new JsonObject
+            {
+                ["id"] = Hex(raft.Id),
+                ["term"] = raft.Term,
+                ["vote"] = Hex(raft.Vote),
+                ["commit"] = raft.Commit,
+                ["lead"] = Hex(raft.Leader),
+                ["raftState"] = raft.State,
+                ["applied"] = raft.Applied,
+            },
+        }.ToJsonString());
+    }
+
+    private static string Hex(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
+}

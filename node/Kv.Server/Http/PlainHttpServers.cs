@@ -1,0 +1,44 @@
+using Kv.Grpc;
+using Kv.Server.Configuration;
+using Kv.Server.Logging;
+using Kv.Server.Startup;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Http;
+
+/// <summary>The node's HTTP-only servers, for the client HTTP URLs and for the metrics URLs.</summary>
+internal sealed class PlainHttpServers(ILogger log) : IAsyncDisposable
+{
+    private readonly List<GrpcServer> _servers = [];
+
+    /// <param name="tls">Not null if a URL is to be secured.</param>
+    /// <param name="ready">Connections wait until this completes.</param>
+    /// <param name="budget">What requests may hold; null if they hold next to nothing.</param>
+    public async Task ServeAsync(
+        IReadOnlyList<NodeUrl> urls,
+        IServerTls? tls,
+        Task ready,
+        PlainHttpMethod answer,
+        CallBudget? budget,
+        CancellationToken cancelled)
+    {
+        if (urls.Count == 0)
+            return;
+        var server = new GrpcServer(new GrpcServerOptions { PlainHttp = answer, Budget = budget });
+        _servers.Add(server);
+        await server.StartAsync(ListenEndPoints.Of(urls, tls).Select(port => port with { Ready = ready }), cancelled);
+        foreach (NodeUrl url in urls)
+            Log.ServingMetrics(log, url.ToString());
+    }
+
+    /// <summary>Stops listening, and gives the open requests some time to finish.</summary>
+    public Task StopAsync(TimeSpan grace) => Task.WhenAll(_servers.Select(server => server.StopAsync(grace)));
+
+    /// <summary>Stops all servers. Safe to call more than once.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        foreach (GrpcServer server in _servers)
+            await server.DisposeAsync();
+        _servers.Clear();
+    }
+}

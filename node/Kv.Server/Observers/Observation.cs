@@ -1,7 +1,0 @@
-using Kv.Server.Metrics;
-using Microsoft.Extensions.Logging;
-
-namespace Kv.Server.Observers;
-
-/// <summary>A node's metrics and logger.</summary>
-internal sealed record Observation(NodeMetrics Metrics, ILogger Log);

@@ -1,0 +1,116 @@
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Server.Calls;
+using Kv.Server.Configuration;
+using Kv.Server.Membership;
+using Kv.Server.Observers;
+using Kv.Server.Peers;
+using Kv.Server.Tls;
+using Kv.Storage;
+using Kv.Store;
+
+namespace Kv.Server.Startup;
+
+/// <summary>A node's peer networking: the transport, the peer server and the peer list.</summary>
+internal sealed class PeerNetwork : IAsyncDisposable
+{
+    private readonly NodeConfiguration _configuration;
+    private readonly OpenedMember _member;
+    private readonly PeerMember _self;
+    private readonly PeerServer _server;
+    private readonly NodeTls _tls;
+
+    public PeerNetwork(
+        NodeConfiguration configuration,
+        OpenedMember member,
+        NodeTls tls,
+        Inbox inbox,
+        IDisk disk,
+        Action onRemoved,
+        Action<string, Exception> onDamage,
+        Action<Exception> onRefused,
+        NodeDiagnostics observation)
+    {
+        _configuration = configuration;
+        _member = member;
+        _tls = tls;
+        Snapshots = new SnapshotFiles(disk, member.Files);
+        _self = new PeerMember(
+            member.ClusterId,
+            new NodeId(member.MemberId),
+            configuration.Member.AnnouncedVersion,
+            member.Store,
+            inbox,
+            Snapshots,
+            new V2KeysGuard(configuration.Bootstrap.DropsV2Keys),
+            onRemoved,
+            onRefused);
+        var options = new PeerTransportOptions
+        {
+            PeerUrls = [.. configuration.Member.AdvertisePeerUrls.Select(url => url.ToString())],
+            DialTimeout = DialTimeout(configuration.Timing),
+            Tls = tls.CallPeer,
+            ReadTimeout = configuration.Timing.PeerRead,
+            WriteTimeout = configuration.Timing.PeerWrite,
+            Observer = new PeerObserver(new NodeId(member.MemberId), observation.Metrics.Peers),
+        };
+        Transport = new PeerTransport(_self, options, observation.Log);
+        var received = new ReceivedPageFiles(disk, member.Files, observation.Metrics.Disk);
+        _server = new PeerServer(_self, Transport, received, observation.Log, onDamage);
+    }
+
+    public PeerTransport Transport { get; }
+
+    public SnapshotFiles Snapshots { get; }
+
+    /// <summary>The timeout for connecting to a peer, as in etcd.</summary>
+    public static TimeSpan DialTimeout(TimingSettings timing) => TimeSpan.FromSeconds(1) + timing.Election;
+
+    /// <summary>Connects to the known peers and starts listening for them.</summary>
+    /// <param name="told">The member list received when this member joined.</param>
+    /// <param name="changed">Called on every membership change.</param>
+    /// <exception cref="IOException">An address is already in use.</exception>
+    public async Task StartAsync(
+        PeerServices services, IReadOnlyList<ClusterMember> told, Action changed, CancellationToken cancelled)
+    {
+        _self.SetServices(services);
+        var list = new PeerList(_member.MemberId, _member.Store.Members, told, Transport);
+        list.Update();
+        _member.Store.Members.Changed = () =>
+        {
+            list.Update();
+            changed();
+        };
+        await _server.StartAsync(
+            _configuration.Member.ListenPeerUrls.Select(url => ListenEndPoints.Of(url, _tls.Peers)), cancelled);
+    }
+
+    /// <summary>Transfers leadership to the longest-connected voter before shutdown, so that the cluster need not wait
+    /// for an election timeout. If the transfer times out, a normal election follows.</summary>
+    public async Task HandOverAsync(Leadership leadership, CancellationToken cancelled)
+    {
+        var heir = _member.Store.Members.Members
+            .Where(member => !member.IsLearner && member.Id != _member.MemberId)
+            .Select(member => (member.Id, Since: Transport.ActiveSince(new NodeId(member.Id))))
+            .Where(member => member.Since is not null)
+            .OrderBy(member => member.Since)
+            .FirstOrDefault();
+        if (heir.Since is null || !leadership.View.IsLeader)
+            return;
+        try
+        {
+            await leadership.MoveAsync(new NodeId(heir.Id), cancelled);
+        }
+        catch (global::Grpc.Core.RpcException)
+        {
+            // The transfer timed out.
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _member.Store.Members.Changed = null;
+        await Transport.DisposeAsync();
+        await _server.DisposeAsync();
+    }
+}

@@ -1,0 +1,32 @@
+using Kv.Grpc;
+using Kv.Replication;
+using Kv.Server.Calls;
+using Kv.Store;
+
+namespace Kv.Server.Tokens;
+
+/// <summary>Delays a call until this member has applied the entry that issued its token, as etcd does. The client may
+/// have obtained the token from a member that is further ahead. If the wait times out or the token is forged, the call
+/// fails with the usual invalid-token error.</summary>
+internal sealed class TokenApplyWaiter(
+    AuthStore auth, IUserTokens tokens, ReplicaView view, TimeProvider time, TimeSpan patience)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(2);
+
+    /// <summary>Returns a task that the call must await first, or null if it can start now.</summary>
+    public Task? Hold(GrpcCall call)
+    {
+        if (!auth.IsEnabled || Authorizer.TokenOf(call) is not { } token)
+            return null;
+        ulong entry = tokens.EntryOf(token);
+        return entry > view.Applied ? UntilAppliedAsync(entry, call.CancellationToken) : null;
+    }
+
+    private async Task UntilAppliedAsync(ulong entry, CancellationToken cancelled)
+    {
+        long start = time.GetTimestamp();
+        using var timer = new PeriodicTimer(PollInterval, time);
+        while (view.Applied < entry && time.GetElapsedTime(start) < patience)
+            await timer.WaitForNextTickAsync(cancelled);
+    }
+}

@@ -1,4 +1,0 @@
-namespace Kv.Store;
-
-/// <summary>Identifies a log entry uniquely across clusters.</summary>
-internal readonly record struct EntryPlace(ulong ClusterId, ulong Index);

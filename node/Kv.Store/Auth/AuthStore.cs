@@ -1,0 +1,334 @@
+using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using Authpb;
+using Google.Protobuf;
+
+namespace Kv.Store;
+
+/// <summary>Stores users, roles and permissions in etcd's auth buckets. Each change runs on the apply thread and
+/// increments <see cref="Revision"/>. Changes are rare, so each one publishes a new immutable <see cref="AuthView"/>
+/// that any thread can read.</summary>
+public sealed class AuthStore
+{
+    public const string Root = "root";
+
+    // The maximum key size of the database file. etcd crashes on longer names.
+    private const int NameBytesMax = 32768;
+
+    private static readonly byte[] EnabledKey = "authEnabled"u8.ToArray();
+    private static readonly byte[] RevisionKey = "authRevision"u8.ToArray();
+
+    private readonly Backend _backend;
+    private volatile AuthView _view;
+
+    /// <exception cref="Kv.Storage.CorruptDataException">A row of the auth buckets is damaged.</exception>
+    public AuthStore(Backend backend)
+    {
+        _backend = backend;
+        _view = Load(backend);
+        if (!backend.TryGet(StoreBucket.Auth, RevisionKey, out _))
+            StoreRevision(); // etcd also stores the initial revision, and Hash covers it
+    }
+
+    public bool IsEnabled => _view.IsEnabled;
+
+    /// <summary>The auth revision. It starts at 1 and increases with every change.</summary>
+    public ulong Revision => _view.Revision;
+
+    /// <summary>The user names, sorted.</summary>
+    public IEnumerable<string> UserNames => _view.Users.Keys;
+
+    /// <summary>The role names, sorted.</summary>
+    public IEnumerable<string> RoleNames => _view.Roles.Keys;
+
+    /// <summary>Decodes a UTF-8 user name, using a cached string if the user is known.</summary>
+    public string NameOf(ReadOnlySpan<byte> userName) => userName.IsEmpty ? "" : _view.NameOf(userName);
+
+    /// <summary>Gets the stored user. The caller must not modify it.</summary>
+    public bool TryGetUser(string name, [NotNullWhen(true)] out User? user) =>
+        _view.Users.TryGetValue(name, out user);
+
+    /// <summary>Gets the stored role. The caller must not modify it.</summary>
+    public bool TryGetRole(string name, [NotNullWhen(true)] out Role? role) =>
+        _view.Roles.TryGetValue(name, out role);
+
+    /// <summary>Checks that the caller may read or write a whole key range. In etcd's order, the caller must be
+    /// authenticated, have a current auth revision and hold the permission. Always succeeds if auth is disabled.
+    /// </summary>
+    public KvError CheckRange(Caller caller, bool isWrite, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
+    {
+        AuthView view = _view;
+        if (!view.IsEnabled)
+            return KvError.None;
+        if (caller.IsAnonymous)
+            return KvError.UserEmpty;
+        if (caller.AuthRevision < view.Revision)
+            return KvError.AuthOldRevision;
+        return view.AccessOf(caller.UserName).Covers(isWrite, key, rangeEnd)
+            ? KvError.None
+            : KvError.PermissionDenied;
+    }
+
+    /// <summary>Checks that the user has the root role. Always succeeds if auth is disabled. As in etcd, the auth
+    /// revision is ignored, so that root's own changes do not invalidate its next request.</summary>
+    public KvError CheckRoot(string userName)
+    {
+        AuthView view = _view;
+        if (!view.IsEnabled)
+            return KvError.None;
+        if (userName.Length == 0)
+            return KvError.UserEmpty;
+        if (view.AccessOf(userName).IsRoot)
+            return KvError.None;
+        return view.Users.ContainsKey(userName) ? KvError.PermissionDenied : KvError.UserNotFound;
+    }
+
+    public KvError Enable()
+    {
+        if (IsEnabled)
+            return KvError.None;
+        if (!TryGetUser(Root, out User? root))
+            return KvError.RootUserNotExist;
+        if (!root.Roles.Contains(Root))
+            return KvError.RootRoleNotExist;
+
+        _backend.Put(StoreBucket.Auth, EnabledKey, [1]);
+        _view = _view.With(isEnabled: true);
+        return KvError.None;
+    }
+
+    public void Disable()
+    {
+        if (!IsEnabled)
+            return;
+        _backend.Put(StoreBucket.Auth, EnabledKey, [0]);
+        _view = _view.With(isEnabled: false);
+        Bump();
+    }
+
+    /// <summary>Adds a user. <paramref name="passwordHash"/> is a bcrypt hash computed before the proposal, so all
+    /// members store the same value.</summary>
+    public KvError AddUser(string name, ReadOnlySpan<byte> passwordHash, UserAddOptions? options)
+    {
+        if (name.Length == 0)
+            return KvError.UserEmpty;
+        if (TryGetUser(name, out _))
+            return KvError.UserAlreadyExists;
+        if (Encoding.UTF8.GetByteCount(name) > NameBytesMax)
+            return KvError.RequestTooLarge;
+
+        // Missing options are stored as an empty message, as in etcd, because Maintenance.Hash covers them.
+        var user = new User { Name = ByteString.CopyFromUtf8(name), Options = options ?? new UserAddOptions() };
+        if (!user.Options.NoPassword)
+            user.Password = ByteString.CopyFrom(passwordHash);
+        Store(user);
+        Bump();
+        return KvError.None;
+    }
+
+    public KvError DeleteUser(string name)
+    {
+        if (IsEnabled && name == Root)
+            return KvError.InvalidAuthManagement;
+        if (!TryGetUser(name, out _))
+            return KvError.UserNotFound;
+
+        _backend.Delete(StoreBucket.AuthUsers, Encoding.UTF8.GetBytes(name));
+        _view = _view.WithoutUser(name);
+        Bump();
+        return KvError.None;
+    }
+
+    public KvError ChangePassword(string name, ReadOnlySpan<byte> passwordHash)
+    {
+        if (!TryGetUser(name, out User? user))
+            return KvError.UserNotFound;
+
+        User changed = user.Clone();
+        changed.Password = user.Options is { NoPassword: true } ? ByteString.Empty : ByteString.CopyFrom(passwordHash);
+        Store(changed);
+        Bump();
+        return KvError.None;
+    }
+
+    public KvError GrantRole(string userName, string roleName)
+    {
+        if (!TryGetUser(userName, out User? user))
+            return KvError.UserNotFound;
+        if (roleName != Root && !TryGetRole(roleName, out _))
+            return KvError.RoleNotFound; // the root role need not exist to be granted
+        if (user.Roles.Contains(roleName))
+            return KvError.None;
+
+        Store(WithRoles(user, user.Roles.Append(roleName)));
+        Bump();
+        return KvError.None;
+    }
+
+    public KvError RevokeRole(string userName, string roleName)
+    {
+        if (IsEnabled && userName == Root && roleName == Root)
+            return KvError.InvalidAuthManagement;
+        if (!TryGetUser(userName, out User? user))
+            return KvError.UserNotFound;
+        if (!user.Roles.Contains(roleName))
+            return KvError.RoleNotGranted;
+
+        Store(WithRoles(user, user.Roles.Where(name => name != roleName)));
+        Bump();
+        return KvError.None;
+    }
+
+    public KvError AddRole(string name)
+    {
+        if (name.Length == 0)
+            return KvError.RoleEmpty;
+        if (TryGetRole(name, out _))
+            return KvError.RoleAlreadyExists;
+        if (Encoding.UTF8.GetByteCount(name) > NameBytesMax)
+            return KvError.RequestTooLarge;
+
+        Store(new Role { Name = ByteString.CopyFromUtf8(name) });
+        Bump();
+        return KvError.None;
+    }
+
+    /// <summary>Deletes the role and revokes it from all users.</summary>
+    public KvError DeleteRole(string name)
+    {
+        if (IsEnabled && name == Root)
+            return KvError.InvalidAuthManagement;
+        if (!TryGetRole(name, out _))
+            return KvError.RoleNotFound;
+
+        _backend.Delete(StoreBucket.AuthRoles, Encoding.UTF8.GetBytes(name));
+        _view = _view.WithoutRole(name);
+        foreach (User user in _view.Users.Values.Where(user => user.Roles.Contains(name)).ToList())
+            Store(WithRoles(user, user.Roles.Where(other => other != name)));
+        Bump();
+        return KvError.None;
+    }
+
+    public KvError GrantPermission(string roleName, Permission? permission)
+    {
+        if (permission is null)
+            return KvError.PermissionNotGiven;
+        if (!KeyInterval.IsValid(permission.Key.Span, permission.RangeEnd.Span))
+            return KvError.InvalidAuthManagement;
+        if (!TryGetRole(roleName, out Role? role))
+            return KvError.RoleNotFound;
+
+        IEnumerable<Permission> others = role.KeyPermission.Where(held => !IsSameRange(held, permission));
+        Store(WithPermissions(role, others.Append(permission)));
+        Bump();
+        return KvError.None;
+    }
+
+    public KvError RevokePermission(string roleName, ByteString key, ByteString rangeEnd)
+    {
+        if (!TryGetRole(roleName, out Role? role))
+            return KvError.RoleNotFound;
+
+        var revoked = new Permission { Key = key, RangeEnd = rangeEnd };
+        List<Permission> others = [.. role.KeyPermission.Where(held => !IsSameRange(held, revoked))];
+        if (others.Count == role.KeyPermission.Count)
+            return KvError.PermissionNotGranted;
+
+        Store(WithPermissions(role, others));
+        Bump();
+        return KvError.None;
+    }
+
+    /// <summary>Replaces all auth data with that of another store. Call on the apply thread.</summary>
+    internal void Restore(IBucketReader from) => _view = Load(from);
+
+    private static bool IsSameRange(Permission left, Permission right) =>
+        left.Key == right.Key && left.RangeEnd == right.RangeEnd;
+
+    private static User WithRoles(User user, IEnumerable<string> roles)
+    {
+        User changed = user.Clone();
+        changed.Roles.Clear();
+        changed.Roles.AddRange(roles.Order(StringComparer.Ordinal));
+        return changed;
+    }
+
+    private static Role WithPermissions(Role role, IEnumerable<Permission> permissions)
+    {
+        Role changed = role.Clone();
+        changed.KeyPermission.Clear();
+        changed.KeyPermission.AddRange(
+            permissions.OrderBy(held => held.Key, ByteStringOrder.Instance));
+        return changed;
+    }
+
+    private static AuthView Load(IBucketReader from)
+    {
+        var users = new SortedDictionary<string, User>(StringComparer.Ordinal);
+        var roles = new SortedDictionary<string, Role>(StringComparer.Ordinal);
+        bool isEnabled = false;
+        ulong revision = 1;
+        from.ForEach(StoreBucket.AuthUsers, (key, value) =>
+        {
+            User user = DamagedRow.Parse(User.Parser, value, from, StoreBucket.AuthUsers, key);
+            RequireName(from, StoreBucket.AuthUsers, key, user.Name);
+            users[user.Name.ToStringUtf8()] = user;
+        });
+        from.ForEach(StoreBucket.AuthRoles, (key, value) =>
+        {
+            Role role = DamagedRow.Parse(Role.Parser, value, from, StoreBucket.AuthRoles, key);
+            RequireName(from, StoreBucket.AuthRoles, key, role.Name);
+            roles[role.Name.ToStringUtf8()] = role;
+        });
+        if (from.TryGet(StoreBucket.Auth, EnabledKey, out byte[] enabled))
+            isEnabled = ReadEnabled(from, enabled);
+        if (from.TryGet(StoreBucket.Auth, RevisionKey, out byte[] stored))
+            revision = ReadRevision(from, stored);
+        return new AuthView(isEnabled, revision, users, roles);
+    }
+
+    private static void RequireName(IBucketReader from, StoreBucket bucket, ReadOnlySpan<byte> key, ByteString name)
+    {
+        if (!key.SequenceEqual(name.Span))
+            throw from.Damage(bucket, key, $"\"{name.ToStringUtf8()}\" is stored under the wrong key");
+    }
+
+    // Any other value could be a corrupted 1, so it must not disable authentication.
+    private static bool ReadEnabled(IBucketReader from, byte[] value) => value switch
+    {
+        [0] => false,
+        [1] => true,
+        _ => throw from.Damage(StoreBucket.Auth, EnabledKey,
+            $"expected 0 or 1, found {Convert.ToHexStringLower(value)}"),
+    };
+
+    private static ulong ReadRevision(IBucketReader from, byte[] value) => value.Length == sizeof(ulong)
+        ? BinaryPrimitives.ReadUInt64BigEndian(value)
+        : throw from.Damage(StoreBucket.Auth, RevisionKey, $"expected an 8-byte number, found {value.Length} bytes");
+
+    private void Store(User user)
+    {
+        _backend.Put(StoreBucket.AuthUsers, user.Name.Span, user.ToByteArray());
+        _view = _view.WithUser(user);
+    }
+
+    private void Store(Role role)
+    {
+        _backend.Put(StoreBucket.AuthRoles, role.Name.Span, role.ToByteArray());
+        _view = _view.WithRole(role);
+    }
+
+    private void Bump()
+    {
+        _view = _view.With(revision: _view.Revision + 1);
+        StoreRevision();
+    }
+
+    private void StoreRevision()
+    {
+        Span<byte> value = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64BigEndian(value, _view.Revision);
+        _backend.Put(StoreBucket.Auth, RevisionKey, value);
+    }
+}

@@ -1,0 +1,286 @@
+namespace Kv.Store.Leases;
+
+/// <summary>Tracks when leases expire. Only the leader does this, and the state is not replicated. It is valid for one
+/// term: each new leadership restarts all leases' timers, even if the same member is re-elected.
+/// <para>A renewal only updates the lease's expiry field, without a lock. The expiry loop keeps a heap of times at
+/// which to check each lease. If the lease was renewed, the check is rescheduled. Otherwise a compare-and-swap marks it
+/// as expired, so a lease is never both renewed and revoked.</para>
+/// <para>Only the expiry loop may call <see cref="Promote"/>, <see cref="Demote"/>, <see cref="TakeExpired"/> and
+/// <see cref="TakeCheckpoints"/>. The other public members are thread-safe.</para></summary>
+public sealed class LeaseExpiryTracker
+{
+    internal const long Never = long.MaxValue;
+
+    // The expiry value of a lease that is being revoked. It is earlier than any real time.
+    private const long Ended = long.MinValue;
+
+    private const int StaleKept = 1024;
+
+    private readonly LeaseStore _book;
+    private readonly TimeProvider _time;
+    private readonly LeaseExpiryOptions _options;
+    private readonly long _start;
+    private readonly PriorityQueue<Lease, long> _looks = new();
+    private readonly CheckpointSchedule _checkpoints;
+    private readonly Lock _gate = new();
+    private List<Lease> _granted = []; // guarded by _gate
+    private volatile bool _takesGrants;
+    private ulong _term;
+    private int _stale;
+    private int _reign;
+
+    public LeaseExpiryTracker(LeaseStore book, TimeProvider time, LeaseExpiryOptions options)
+    {
+        _book = book;
+        _time = time;
+        _options = options;
+        _start = time.GetTimestamp();
+        _checkpoints = new CheckpointSchedule(options);
+        book.Clock = this;
+    }
+
+    /// <summary>The term for which expiry is being tracked; 0 if this member is not the leader.</summary>
+    public ulong Term => Volatile.Read(ref _term);
+
+    /// <summary>Whether there are no leases to track. Call only from the expiry loop.</summary>
+    public bool IsIdle
+    {
+        get
+        {
+            lock (_gate)
+                return _granted.Count == 0 && _looks.Count == 0;
+        }
+    }
+
+    /// <summary>Entries in the heap, those of revoked leases included.</summary>
+    internal int Looks => _looks.Count;
+
+    private long Now => _time.GetElapsedTime(_start).Ticks;
+
+    /// <summary>Starts tracking when this member becomes leader. Each lease gets its full or checkpointed TTL, plus
+    /// <paramref name="extension"/> for clients to find the new leader. Expiries are spread out if too many would
+    /// coincide.</summary>
+    public void Promote(ulong term, TimeSpan extension)
+    {
+        Clear();
+
+        // From now on new grants are reported, and the loop below finds existing leases. A lease may be seen both ways.
+        _takesGrants = true;
+        long now = Now;
+        var leases = new List<(long Expiry, Lease Lease)>();
+        foreach (Lease lease in _book.Leases)
+        {
+            long seconds = lease.RemainingTtl > 0 ? lease.RemainingTtl : lease.Ttl;
+            leases.Add((now + extension.Ticks + (seconds * TimeSpan.TicksPerSecond), lease));
+        }
+
+        leases.Sort(static (left, right) => left.Expiry != right.Expiry
+            ? left.Expiry.CompareTo(right.Expiry)
+            : left.Lease.Id.CompareTo(right.Lease.Id));
+        long apart = TimeSpan.TicksPerSecond / _options.ExpiriesPerSecondMax;
+        long earliest = 0;
+        foreach ((long expiry, Lease lease) in leases)
+        {
+            long spread = Math.Max(expiry, earliest);
+            earliest = spread + apart;
+            lease.SetExpiry(spread);
+            Schedule(lease, now);
+        }
+
+        Volatile.Write(ref _term, term);
+    }
+
+    /// <summary>Stops all expiry when this member loses leadership.</summary>
+    public void Demote()
+    {
+        Clear();
+        foreach (Lease lease in _book.Leases)
+            lease.SetExpiry(Never);
+    }
+
+    /// <summary>Adds expired leases to <paramref name="expired"/>, oldest first, up to the limit per pass. The caller
+    /// must confirm leadership before it proposes to revoke them.</summary>
+    public void TakeExpired(List<long> expired)
+    {
+        if (Term == 0)
+            return;
+
+        long now = Now;
+        TakeGranted(now);
+        DropStale();
+        int taken = 0;
+        while (taken < _options.ExpiredMax && _looks.TryPeek(out Lease? lease, out long at) && at <= now)
+        {
+            _looks.Dequeue();
+            if (lease.IsRevoked)
+                Interlocked.Decrement(ref _stale);
+            if (lease.IsRevoked || !TryEnd(lease, now))
+                continue;
+            expired.Add(lease.Id);
+            taken++;
+            ScheduleCheck(lease, now + _options.RevokeRetry.Ticks);
+        }
+    }
+
+    /// <summary>Adds the checkpoints that should be proposed now to <paramref name="due"/>.</summary>
+    public void TakeCheckpoints(List<LeaseCheckpoint> due)
+    {
+        if (Term == 0)
+            return;
+        long now = Now;
+        TakeGranted(now);
+        _checkpoints.Take(now, due);
+    }
+
+    /// <summary>Renews a lease and returns its full TTL in <paramref name="ttl"/>, in seconds.</summary>
+    /// <param name="term">The term in which this member's leadership is confirmed, or 0.</param>
+    public LeaseRenewal Renew(long id, ulong term, out long ttl)
+    {
+        ttl = 0;
+        if (term == 0 || term != Term)
+            return LeaseRenewal.NotPrimary;
+        if (!_book.TryFind(id, out Lease? lease))
+            return LeaseRenewal.NotFound;
+
+        while (true)
+        {
+            long now = Now;
+            long expiry = lease.Expiry;
+            if (term != Term)
+                return LeaseRenewal.NotPrimary; // leadership just changed; the expiry may be stale
+            if (expiry <= now)
+                return LeaseRenewal.NotFound;
+            if (lease.RemainingTtl > 0)
+                return LeaseRenewal.MustClearCheckpoint;
+            if (lease.TrySetExpiry(now + (lease.Ttl * TimeSpan.TicksPerSecond), expiry))
+            {
+                ttl = lease.Ttl;
+                _options.Renewed?.Invoke();
+                return LeaseRenewal.Renewed;
+            }
+        }
+    }
+
+    /// <summary>Gets a lease's remaining and granted TTL. Meaningful only on the leader.</summary>
+    public bool TryGetLifetime(long id, out LeaseLifetime life)
+    {
+        life = default;
+        if (!_book.TryFind(id, out Lease? lease))
+            return false;
+        long expiry = lease.Expiry;
+        long remaining = expiry - Math.Min(Now, expiry);
+        life = new LeaseLifetime(remaining / TimeSpan.TicksPerSecond, lease.Ttl);
+        return true;
+    }
+
+    /// <summary>Returns all lease IDs sorted by expiry. On a follower, they are sorted by ID.</summary>
+    public long[] IdsByRemainingTime()
+    {
+        var found = new List<(long Expiry, long Id)>();
+        foreach (Lease lease in _book.Leases)
+            found.Add((lease.Expiry, lease.Id));
+        found.Sort();
+
+        long[] ids = new long[found.Count];
+        for (int index = 0; index < ids.Length; index++)
+            ids[index] = found[index].Id;
+        return ids;
+    }
+
+    /// <summary>Called on the apply thread when a lease is granted.</summary>
+    internal void OnGranted(Lease lease)
+    {
+        if (!_takesGrants)
+            return;
+
+        // Set the expiry before queueing the lease, because the expiry loop may read it immediately. Keep any value
+        // that Promote has set.
+        lease.TrySetExpiry(Now + (lease.Ttl * TimeSpan.TicksPerSecond), found: Never);
+        lock (_gate)
+            _granted.Add(lease);
+    }
+
+    /// <summary>Called on the apply thread when a lease is revoked. Its heap entry stays until it is due or too many
+    /// entries are stale.</summary>
+    internal void OnRevoked()
+    {
+        if (_takesGrants)
+            Interlocked.Increment(ref _stale);
+    }
+
+    private void Clear()
+    {
+        Volatile.Write(ref _term, 0);
+        _takesGrants = false;
+        lock (_gate)
+            _granted = [];
+        _looks.Clear();
+        _checkpoints.Clear();
+        Interlocked.Exchange(ref _stale, 0);
+        _reign++;
+    }
+
+    private void TakeGranted(long now)
+    {
+        List<Lease> granted;
+        lock (_gate)
+        {
+            if (_granted.Count == 0)
+                return;
+            granted = _granted;
+            _granted = [];
+        }
+
+        foreach (Lease lease in granted)
+            Schedule(lease, now);
+    }
+
+    private void Schedule(Lease lease, long now)
+    {
+        if (lease.LeadershipEpoch == _reign)
+            return; // already scheduled by Promote
+        lease.LeadershipEpoch = _reign;
+        ScheduleCheck(lease, lease.Expiry);
+        _checkpoints.Add(lease, now);
+    }
+
+    private void ScheduleCheck(Lease lease, long time) => _looks.Enqueue(lease, time);
+
+    /// <summary>Returns true if the lease has expired and should be revoked, including retries. Otherwise schedules a
+    /// check at its expiry time.</summary>
+    private bool TryEnd(Lease lease, long now)
+    {
+        while (true)
+        {
+            long expiry = lease.Expiry;
+            if (expiry == Ended)
+                return true;
+            if (expiry > now)
+            {
+                ScheduleCheck(lease, expiry);
+                return false;
+            }
+
+            if (lease.TrySetExpiry(Ended, expiry))
+                return true;
+        }
+    }
+
+    private void DropStale()
+    {
+        int stale = Volatile.Read(ref _stale);
+        if (stale <= StaleKept || stale <= _looks.Count / 2)
+            return;
+
+        var kept = new List<(Lease, long)>(_looks.Count);
+        foreach ((Lease lease, long at) in _looks.UnorderedItems)
+        {
+            if (!lease.IsRevoked)
+                kept.Add((lease, at));
+        }
+
+        _looks.Clear();
+        _looks.EnqueueRange(kept);
+        Interlocked.Add(ref _stale, -stale);
+    }
+}

@@ -1,4 +1,0 @@
-namespace Kv.Store.Leases;
-
-/// <summary>A lease's remaining and granted TTL, in whole seconds.</summary>
-public readonly record struct LeaseLife(long RemainingTtl, long GrantedTtl);

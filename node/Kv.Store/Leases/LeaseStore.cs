@@ -1,0 +1,184 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using Google.Protobuf;
+
+namespace Kv.Store.Leases;
+
+/// <summary>The replicated state of all leases and their attached keys. It does not track time. Each lease is stored in
+/// the <c>lease</c> bucket as a <c>leasepb.Lease</c> under its 8-byte big-endian ID. Attachments are rebuilt from the
+/// keys when the store opens.
+/// <para>Only the apply thread changes it. Any thread may check that a lease exists and list its keys, which are
+/// guarded by a rarely contended lock.</para></summary>
+public sealed class LeaseStore : ILeaseAttachments
+{
+    /// <summary>The longest a lease may be granted for, in seconds.</summary>
+    public const long TtlMax = 9_000_000_000;
+
+    private readonly long _ttlMin;
+    private readonly Dictionary<byte[], Lease> _leaseOfKey = new(KeyEquality.Instance);
+    private readonly Dictionary<byte[], Lease>.AlternateLookup<ReadOnlySpan<byte>> _leaseOfKeySpan;
+    private readonly Lock _keysGate = new();
+    private readonly Backend _backend;
+    private volatile ConcurrentDictionary<long, Lease> _leases;
+
+    /// <param name="ttlMin">The minimum TTL in seconds, which lets a lease survive a leader election. It depends on
+    /// this member's flags, so it is never applied to stored TTLs. It affects only this member's proposals and expiry
+    /// times.</param>
+    public LeaseStore(Backend backend, long ttlMin)
+    {
+        _backend = backend;
+        _ttlMin = ttlMin;
+        _leaseOfKeySpan = _leaseOfKey.GetAlternateLookup<ReadOnlySpan<byte>>();
+        _leases = Load(backend);
+    }
+
+    /// <summary>The number of leases. Thread-safe, but too slow to call for every request.</summary>
+    public int Count => _leases.Count;
+
+    /// <summary>Notified of grants and revocations. Set once, before any entry is applied.</summary>
+    internal LeaseExpiryTracker? Clock { get; set; }
+
+    internal IEnumerable<Lease> Leases => _leases.Values;
+
+    /// <summary>Validates a TTL as etcd's lessor does, both before proposing and when applying. Thread-safe.</summary>
+    public static KvError CheckTtl(long ttl) => ttl > TtlMax ? KvError.LeaseTtlTooLarge : KvError.None;
+
+    /// <summary>The TTL granted for a request for <paramref name="ttl"/>.</summary>
+    public long GrantedTtl(long ttl) => Math.Max(ttl, _ttlMin);
+
+    /// <summary>Adds a lease and returns its effective TTL in <paramref name="grantedTtl"/>.</summary>
+    public KvError Grant(long id, long ttl, out long grantedTtl)
+    {
+        grantedTtl = GrantedTtl(ttl);
+        if (id == 0)
+            return KvError.LeaseNotFound; // 0 means "no lease" in a put
+        if (CheckTtl(ttl) is var error and not KvError.None)
+            return error;
+
+        var lease = new Lease(id, ttl, grantedTtl, remainingTtl: 0);
+        if (!_leases.TryAdd(id, lease))
+            return KvError.LeaseExists;
+        Store(lease);
+        Clock?.OnGranted(lease);
+        return KvError.None;
+    }
+
+    /// <summary>Gets a lease's keys in sorted order. Thread-safe, but outside the apply thread the result may become
+    /// stale immediately.</summary>
+    public bool TryGetKeys(long id, [NotNullWhen(true)] out byte[][]? sortedKeys)
+    {
+        sortedKeys = null;
+        if (!_leases.TryGetValue(id, out Lease? lease))
+            return false;
+        lock (_keysGate)
+            sortedKeys = lease.Keys.ToSortedArray();
+        return true;
+    }
+
+    /// <summary>Removes a lease. Its keys must have been deleted in the same entry, so that both changes commit
+    /// together.</summary>
+    public KvError Remove(long id)
+    {
+        if (!_leases.TryRemove(id, out Lease? lease))
+            return KvError.LeaseNotFound;
+
+        lock (_keysGate)
+            Invariant.Require(lease.Keys.Count == 0);
+        lease.IsRevoked = true;
+        Span<byte> key = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(key, id);
+        _backend.Delete(StoreBucket.Lease, key);
+        Clock?.OnRevoked();
+        return KvError.None;
+    }
+
+    /// <summary>Stores a lease's remaining TTL for the next leader. etcd persists it only if configured to or from
+    /// cluster version 3.6. The difference is harmless, because the hash that members compare excludes leases.
+    /// </summary>
+    public KvError Checkpoint(long id, long remainingTtl)
+    {
+        if (!_leases.TryGetValue(id, out Lease? lease))
+            return KvError.LeaseNotFound;
+        lease.RemainingTtl = remainingTtl;
+        Store(lease);
+        return KvError.None;
+    }
+
+    public bool Exists(long lease) => _leases.ContainsKey(lease);
+
+    public void Attach(long lease, ReadOnlySpan<byte> key)
+    {
+        bool exists = _leases.TryGetValue(lease, out Lease? target);
+        Invariant.Require(exists);
+        byte[]? known = null;
+        if (_leaseOfKey.Count > 0 && _leaseOfKeySpan.TryGetValue(key, out known, out Lease? former))
+        {
+            if (former == target)
+                return;
+            lock (_keysGate)
+                former.Keys.Remove(known);
+        }
+
+        known ??= key.ToArray();
+        _leaseOfKey[known] = target!;
+        lock (_keysGate)
+            target!.Keys.Add(known);
+    }
+
+    public void Detach(ReadOnlySpan<byte> key)
+    {
+        // This runs for every deletion and every put without a lease, so it must be cheap when no key has a lease.
+        if (_leaseOfKey.Count == 0 || !_leaseOfKeySpan.Remove(key, out byte[]? known, out Lease? lease))
+            return;
+        lock (_keysGate)
+            lease.Keys.Remove(known);
+    }
+
+    /// <summary>Replaces all leases with those of a snapshot. Keys are attached again when the key index is rebuilt.
+    /// Call on the apply thread.</summary>
+    internal void Restore(IBucketReader from)
+    {
+        foreach (Lease gone in _leases.Values)
+        {
+            gone.IsRevoked = true;
+            Clock?.OnRevoked();
+        }
+
+        _leaseOfKey.Clear();
+        _leases = Load(from);
+    }
+
+    internal bool TryFind(long id, [NotNullWhen(true)] out Lease? lease) => _leases.TryGetValue(id, out lease);
+
+    private ConcurrentDictionary<long, Lease> Load(IBucketReader from)
+    {
+        var leases = new ConcurrentDictionary<long, Lease>();
+        from.ForEach(StoreBucket.Lease, (key, value) =>
+        {
+            Leasepb.Lease stored = Parse(from, key, value);
+            var lease = new Lease(stored.ID, stored.TTL, GrantedTtl(stored.TTL), stored.RemainingTTL);
+            leases[stored.ID] = lease;
+            Clock?.OnGranted(lease);
+        });
+        return leases;
+    }
+
+    private void Store(Lease lease)
+    {
+        Span<byte> key = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(key, lease.Id);
+        var stored = new Leasepb.Lease { ID = lease.Id, TTL = lease.LoggedTtl, RemainingTTL = lease.RemainingTtl };
+        _backend.Put(StoreBucket.Lease, key, stored.ToByteArray());
+    }
+
+    private static Leasepb.Lease Parse(IBucketReader from, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        Leasepb.Lease stored = DamagedRow.Parse(Leasepb.Lease.Parser, value, from, StoreBucket.Lease, key);
+        if (key.Length != sizeof(long) || BinaryPrimitives.ReadInt64BigEndian(key) != stored.ID)
+            throw from.Damage(StoreBucket.Lease, key, $"lease {stored.ID:x} is stored under the wrong key");
+        if (Math.Max(stored.TTL, stored.RemainingTTL) > TtlMax)
+            throw from.Damage(StoreBucket.Lease, key, $"the TTL of lease {stored.ID:x} exceeds the maximum");
+        return stored;
+    }
+}

@@ -1,0 +1,93 @@
+namespace Kv.Store.Watching;
+
+/// <summary>Builds WatchResponses from a stream's queue. It combines a watcher's pending events up to the response
+/// limits. A revision stays in one response unless the watcher requested fragments, which are cut at the same points as
+/// in etcd.</summary>
+internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput output)
+{
+    private readonly EventList _taken = new();
+    private Watcher? _watcher;
+    private long _headerRevision;
+
+    // Indexes into _taken. [_from, _to) was returned last, [_to, _responseEnd) belongs to the remaining fragments of
+    // that response, and the rest belongs to later responses.
+    private int _from;
+    private int _to;
+    private int _responseEnd;
+
+    /// <summary>Returns the size and number of the events in the last response. A second call returns false.</summary>
+    public bool TakeWritten(out long cost, out int events)
+    {
+        cost = 0;
+        foreach (PendingEvent written in _taken.Events[_from.._to])
+            cost += written.Cost;
+        events = _to - _from;
+        _from = _to;
+        return events > 0;
+    }
+
+    public WatchOutput? TryCut(Outbox outbox)
+    {
+        if (_to == _taken.Count)
+        {
+            _taken.Clear();
+            (_from, _to, _responseEnd) = (0, 0, 0);
+            if (!outbox.TryTake(_taken, out WatchNotice? notice, out _watcher, out _headerRevision))
+                return null;
+            if (notice is not null)
+            {
+                output.SetNotice(notice);
+                return output;
+            }
+        }
+
+        CutEvents(_watcher!);
+        return output;
+    }
+
+    private void CutEvents(Watcher watcher)
+    {
+        _from = _to;
+        if (_to == _responseEnd)
+            _responseEnd = ResponseEnd();
+        _to = watcher.Request.Fragment ? FragmentEnd(watcher) : _responseEnd;
+        output.SetEvents(watcher.Id, _headerRevision, isFragment: _to < _responseEnd, _taken, _from.._to);
+    }
+
+    /// <summary>Returns the end of the next response: the revision boundary at which it reaches its limits.</summary>
+    private int ResponseEnd()
+    {
+        ReadOnlySpan<PendingEvent> events = _taken.Events;
+        int end = _from;
+        long bytes = 0;
+        for (int revisions = 0; revisions < limits.ResponseRevisionsMax && end < events.Length; revisions++)
+        {
+            int next = end;
+            while (next < events.Length && events[next].Revision == events[end].Revision)
+                bytes += events[next++].Bytes.Length;
+            if (bytes > limits.ResponseBytesMax && end > _from)
+                break;
+            end = next;
+        }
+
+        return end;
+    }
+
+    /// <summary>Returns the end of the next fragment. A fragment stays below the size limit, but has at least one
+    /// event.</summary>
+    private int FragmentEnd(Watcher watcher)
+    {
+        ReadOnlySpan<PendingEvent> events = _taken.Events[.._responseEnd];
+        long bytes = output.MeasureHead(watcher.Id, _headerRevision, isFragment: true);
+        int end = _from;
+        while (end < events.Length)
+        {
+            bytes += events[end].Bytes.Length;
+            if (end > _from && bytes >= limits.FragmentBytes)
+                break;
+            end++;
+        }
+
+        return end;
+    }
+}

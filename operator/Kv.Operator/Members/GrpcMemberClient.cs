@@ -1,0 +1,340 @@
+using System.Diagnostics;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+using Etcdserverpb;
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Members;
+
+/// <summary>Calls members over etcd's gRPC API. Status queries have a short timeout, so that a hung member barely
+/// delays a reconcile. Changes get enough time to reach a quorum. Compaction and defragmentation get enough time for a
+/// large database.</summary>
+public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock) : IMemberClient
+{
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ChangeLimit = TimeSpan.FromSeconds(7);
+
+    /// <summary>The longest timeout of any call.</summary>
+    internal static readonly TimeSpan StoreLimit = TimeSpan.FromMinutes(5);
+
+    public async Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        try
+        {
+            MemberReport report = await LookAsync(member, stop);
+            if (report.Members is null)
+                return report;
+
+            // During an adoption the leader may be an etcd, so every voter is asked whether authentication is on.
+            bool isLeader = report.Answer.LeaderId == report.Answer.Id;
+            bool? isAuthEnabled = await IsAuthEnabledAsync(member, stop);
+            return report with
+            {
+                IsAuthEnabled = isAuthEnabled,
+                Denial = isLeader && isAuthEnabled == true ? await CheckRootAsync(member, stop) : null,
+            };
+        }
+        catch (RpcException refused) when (IsLockedOut(refused))
+        {
+            throw new MemberCallException(refused.Status.Detail, refused);
+        }
+        catch (RpcException) when (!stop.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    public async Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        try
+        {
+            return await LookAsync(member, stop);
+        }
+        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        {
+            if (InnermostOf(refused) is UnauthorizedAccessException outside)
+                throw new MemberCallException(outside.Message, refused);
+            bool isAboutTrust = IsTlsFailure(refused);
+            bool isShutOut = !isAboutTrust && IsClientCertificateRejected(member, refused);
+            string detail = (isAboutTrust ? InnermostOf(refused).Message : refused.Status.Detail).Split('\n')[0];
+            string hint = isShutOut ? " The member may not trust the operator's client certificate." : "";
+            if (IsLockedOut(refused))
+                hint = ". Set spec.auth.secretName to a Secret with the credentials of a root user.";
+            throw new MemberCallException($"{detail}{hint} ({refused.StatusCode})", refused)
+            {
+                IsUntrusted = isAboutTrust || isShutOut,
+            };
+        }
+        catch (CryptographicException unreadable)
+        {
+            throw new MemberCallException(unreadable.Message, unreadable) { IsUntrusted = true };
+        }
+    }
+
+    public async Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        AlarmResponse answer = await ChangeAsync(member, "list alarms", (invoker, options) =>
+            new Maintenance.MaintenanceClient(invoker).AlarmAsync(
+                new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get }, options), ChangeLimit, stop);
+        return
+        [
+            .. answer.Alarms
+                .Where(alarm => alarm.Alarm is AlarmType.Nospace or AlarmType.Corrupt)
+                .Select(alarm => new ObservedAlarm(
+                    alarm.MemberID,
+                    alarm.Alarm == AlarmType.Nospace ? AlarmKind.NoSpace : AlarmKind.Corrupt)),
+        ];
+    }
+
+    public Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken stop) =>
+        ChangeAsync(member, $"add the learner {peerUrl}", (invoker, options) =>
+            new Cluster.ClusterClient(invoker).MemberAddAsync(
+                new MemberAddRequest { PeerURLs = { peerUrl }, IsLearner = true }, options), ChangeLimit, stop);
+
+    public Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken stop) =>
+        ChangeAsync(member, $"promote member {id:x}", (invoker, options) =>
+            new Cluster.ClusterClient(invoker).MemberPromoteAsync(
+                new MemberPromoteRequest { ID = id }, options), ChangeLimit, stop);
+
+    public Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken stop) =>
+        ChangeAsync(member, $"remove member {id:x}", (invoker, options) =>
+            new Cluster.ClusterClient(invoker).MemberRemoveAsync(
+                new MemberRemoveRequest { ID = id }, options), ChangeLimit, stop);
+
+    public Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken stop) =>
+        ChangeAsync(leader, $"move leadership to {to:x}", (invoker, options) =>
+            new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(
+                new MoveLeaderRequest { TargetID = to }, options), ChangeLimit, stop);
+
+    public async Task CompactAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        RangeResponse now = await ChangeAsync(member, "read the revision", (invoker, options) =>
+            new KV.KVClient(invoker).RangeAsync(
+                new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, options), ChangeLimit, stop);
+        try
+        {
+            await ChangeAsync(member, "compact the key history", (invoker, options) =>
+                new KV.KVClient(invoker).CompactAsync(
+                    new CompactionRequest { Revision = now.Header.Revision, Physical = true },
+                    options), StoreLimit, stop);
+        }
+        catch (MemberCallException refused) when (
+            refused.InnerException is RpcException { StatusCode: StatusCode.OutOfRange })
+        {
+            // Already compacted: nothing was written since the last compaction (for example, the database is full), or
+            // another client compacted first.
+        }
+    }
+
+    public Task DefragmentAsync(MemberEndpoint member, CancellationToken stop) =>
+        ChangeAsync(
+            member,
+            "defragment its database",
+            (invoker, options) => new Maintenance.MaintenanceClient(invoker).DefragmentAsync(
+                new DefragmentRequest(), options),
+            StoreLimit,
+            stop);
+
+    public Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken stop) =>
+        ChangeAsync(member, $"disarm the {alarm.Kind} alarm", (invoker, options) =>
+            new Maintenance.MaintenanceClient(invoker).AlarmAsync(
+                new AlarmRequest
+                {
+                    Action = AlarmRequest.Types.AlarmAction.Deactivate,
+                    MemberID = alarm.MemberId,
+                    Alarm = alarm.Kind == AlarmKind.NoSpace ? AlarmType.Nospace : AlarmType.Corrupt,
+                },
+                options), ChangeLimit, stop);
+
+    // Unauthenticated right after a login only means that the token has not reached this member yet.
+    private static bool IsLockedOut(RpcException refused) =>
+        MemberLogin.IsDenied(refused) && refused.StatusCode != StatusCode.Unauthenticated;
+
+    private async Task<bool?> IsAuthEnabledAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        try
+        {
+            AuthStatusResponse status = await new Auth.AuthClient(channels.For(member))
+                .AuthStatusAsync(new AuthStatusRequest(), Within(QueryTimeout, token: null, stop));
+            return status.Enabled;
+        }
+        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        {
+            return MemberLogin.IsDenied(refused) ? true : null;
+        }
+    }
+
+    // Any user may query the status, so check the root role explicitly, before a repair depends on it.
+    private async Task<string?> CheckRootAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        try
+        {
+            await LoggedInAsync(member, QueryTimeout, async options => await new Auth.AuthClient(channels.For(member))
+                .RoleListAsync(new AuthRoleListRequest(), options), stop);
+            return null;
+        }
+        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        {
+            return IsLockedOut(refused) ? refused.Status.Detail : null;
+        }
+    }
+
+    private async Task<T> LoggedInAsync<T>(
+        MemberEndpoint member, TimeSpan limit, Func<CallOptions, Task<T>> call, CancellationToken stop)
+    {
+        try
+        {
+            return await call(Within(limit, member.Login?.Token, stop));
+        }
+        catch (RpcException refused) when (member.Login is { } login && MemberLogin.IsDenied(refused))
+        {
+            await login.RenewAsync(channels, member, Within(ChangeLimit, token: null, stop));
+            return await call(Within(limit, login.Token, stop));
+        }
+    }
+
+    private async Task<MemberReport> LookAsync(MemberEndpoint member, CancellationToken stop)
+    {
+        MemberReport report =
+            await LoggedInAsync(member, QueryTimeout, options => LookAsync(member, options, stop), stop);
+        if (report.Members is not null)
+            member.Login?.NoteVoter(member);
+        return report;
+    }
+
+    private async Task<MemberReport> LookAsync(MemberEndpoint member, CallOptions options, CancellationToken stop)
+    {
+        CallInvoker invoker = channels.For(member);
+        Task<IReadOnlyList<MemberListItem>?> list = ListAsync(invoker, options);
+        Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, stop);
+        StatusResponse status =
+            await new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options);
+        return ReportOf(member, status, await version, await list);
+    }
+
+    /// <summary>Whether the TLS handshake failed, locally or through an alert from the server. With TLS 1.3 that alert
+    /// arrives after the handshake appears to be complete.</summary>
+    private static bool IsTlsFailure(RpcException refused)
+    {
+        for (Exception? each = refused.Status.DebugException; each is not null; each = each.InnerException)
+        {
+            if (each is AuthenticationException or CryptographicException ||
+                each.GetType().Name.Contains("OpenSsl", StringComparison.Ordinal))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    // Detects a rejected client certificate. With TLS 1.3 the server closes the connection after our side of the
+    // handshake is complete, and its alert is often lost. A failure to connect does not count.
+    private static bool IsClientCertificateRejected(MemberEndpoint member, RpcException refused)
+    {
+        if (member.Trust is not { Certificate.Length: > 0 } || member.Address.Scheme != Uri.UriSchemeHttps)
+            return false;
+        bool isCut = false;
+        for (Exception? each = refused.Status.DebugException; each is not null; each = each.InnerException)
+        {
+            if (each is SocketException { SocketErrorCode: not (SocketError.ConnectionReset or SocketError.Shutdown) })
+                return false;
+            isCut |= each is IOException or HttpRequestException
+            {
+                HttpRequestError: not (HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError),
+            };
+        }
+
+        return isCut;
+    }
+
+    private static Exception InnermostOf(RpcException refused)
+    {
+        Exception innermost = refused.Status.DebugException ?? refused;
+        while (innermost.InnerException is { } inner)
+            innermost = inner;
+        return innermost;
+    }
+
+    private static async Task<IReadOnlyList<MemberListItem>?> ListAsync(CallInvoker invoker, CallOptions options)
+    {
+        try
+        {
+            // A linearizable response proves that the member reaches a quorum and has applied all earlier entries.
+            MemberListResponse list = await new Cluster.ClusterClient(invoker).MemberListAsync(
+                new MemberListRequest { Linearizable = true }, options);
+            return
+            [
+                .. list.Members.Select(member => new MemberListItem(
+                    member.ID, member.Name, member.PeerURLs.FirstOrDefault() ?? "", member.IsLearner)
+                {
+                    OtherPeerUrls = [.. member.PeerURLs.Skip(1)],
+                    ClientUrls = [.. member.ClientURLs],
+                }),
+            ];
+        }
+        catch (RpcException refused) when (!MemberLogin.IsDenied(refused))
+        {
+            return null; // a learner, or a voter without quorum
+        }
+    }
+
+    private static MemberReport ReportOf(
+        MemberEndpoint member,
+        StatusResponse status,
+        string clusterVersion,
+        IReadOnlyList<MemberListItem>? members) => new(
+        new ObservedMemberStatus(member.Member, status.Header.MemberId, status.Header.ClusterId)
+        {
+            LeaderId = status.Leader,
+            IsLearner = status.IsLearner,
+            RaftIndex = status.RaftIndex,
+            AppliedIndex = status.RaftAppliedIndex,
+            Term = status.RaftTerm,
+            ServesReads = members is not null,
+            MembersSeen = members is null ? "" : SeenIn(members),
+            StoreBytes = status.DbSize,
+            StoreInUseBytes = status.DbSizeInUse,
+            Version = status.Version,
+            ClusterVersion = clusterVersion,
+            DataVersion = status.StorageVersion,
+        },
+        members,
+        status.Errors.Any(error => error.Contains("alarm", StringComparison.OrdinalIgnoreCase)));
+
+    private static string SeenIn(IReadOnlyList<MemberListItem> members) =>
+        string.Join(' ', members.OrderBy(line => line.Id).Select(line => $"{line.Id:x}{(line.IsLearner ? "-" : "+")}"));
+
+    private async Task<T> ChangeAsync<T>(
+        MemberEndpoint member,
+        string what,
+        Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call,
+        TimeSpan limit,
+        CancellationToken stop)
+    {
+        try
+        {
+            return await LoggedInAsync(member, limit, async options => await call(channels.For(member), options), stop);
+        }
+        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        {
+            throw new MemberCallException(
+                $"{member.Member} could not {what}: {refused.Status.Detail} ({refused.StatusCode})", refused);
+        }
+    }
+
+    private CallOptions Within(TimeSpan limit, string? token, CancellationToken stop)
+    {
+        global::Grpc.Core.Metadata? headers = TraceHeaders();
+        if (token is not null)
+            (headers ??= []).Add("token", token);
+        return new CallOptions(headers, clock.GetUtcNow().UtcDateTime + limit, stop);
+    }
+
+    // Propagates W3C Trace Context, so that the member's spans appear in the reconcile's trace.
+    private static global::Grpc.Core.Metadata? TraceHeaders() =>
+        Activity.Current is { IsAllDataRequested: true, Id: { } span } ? new() { { "traceparent", span } } : null;
+}

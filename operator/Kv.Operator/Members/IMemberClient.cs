@@ -1,0 +1,40 @@
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Members;
+
+/// <summary>The etcd API calls that the operator makes to a member. Errors and timeouts throw
+/// <see cref="MemberCallException"/>. After a timeout, the outcome of the call is unknown.</summary>
+public interface IMemberClient
+{
+    /// <summary>Queries a member's state. Returns null if the member does not respond.</summary>
+    /// <exception cref="MemberCallException">The member rejected the operator's credentials.</exception>
+    Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop);
+
+    /// <summary>Queries an endpoint that the operator does not manage, and that may not be an etcd at all.</summary>
+    /// <exception cref="MemberCallException">The query failed; the message gives the cause.</exception>
+    Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken stop);
+
+    Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken stop);
+
+    Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken stop);
+
+    Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken stop);
+
+    Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken stop);
+
+    Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken stop);
+
+    /// <summary>Compacts the history up to the current revision.</summary>
+    Task CompactAsync(MemberEndpoint member, CancellationToken stop);
+
+    Task DefragmentAsync(MemberEndpoint member, CancellationToken stop);
+
+    Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken stop);
+}
+
+/// <summary>A call to a member was rejected or timed out.</summary>
+public sealed class MemberCallException(string message, Exception? cause = null) : Exception(message, cause)
+{
+    /// <summary>Whether either side rejected the other's certificate.</summary>
+    public bool IsUntrusted { get; init; }
+}

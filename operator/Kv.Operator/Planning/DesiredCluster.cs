@@ -1,0 +1,81 @@
+namespace Kv.Operator.Planning;
+
+/// <summary>Whether to keep the volume of a member that is no longer needed.</summary>
+public enum VolumeRetentionPolicy
+{
+    Delete,
+    Retain,
+}
+
+/// <summary>The desired state of a cluster: its spec, parsed and with defaults applied.</summary>
+public sealed record DesiredCluster
+{
+    public required string Name { get; init; }
+
+    public int Replicas { get; init; } = 3;
+
+    /// <summary>The hash of the desired pod, excluding per-member values. A pod with a different hash is outdated.
+    /// </summary>
+    public required string Template { get; init; }
+
+    public long VolumeBytes { get; init; }
+
+    /// <summary>The database size at which a member rejects writes.</summary>
+    public long QuotaBytes { get; init; }
+
+    public string? StorageClass { get; init; }
+
+    /// <summary>The ID of the deleted cluster to resume; 0 if the spec names none.</summary>
+    public ulong ResumeFrom { get; init; }
+
+    public bool IgnoresOldVolumes { get; init; }
+
+    /// <summary>Whether the spec names a source for the initial data.</summary>
+    public bool HasBootstrap { get; init; }
+
+    public bool IsPaused { get; init; }
+
+    public bool IsDeleting { get; init; }
+
+    public bool NeedsFinalizer { get; init; } = true;
+
+    public VolumeRetentionPolicy WhenScaled { get; init; }
+
+    public VolumeRetentionPolicy WhenDeleted { get; init; } = VolumeRetentionPolicy.Retain;
+
+    /// <summary>A member is defragmented once that would free this many bytes; 0 disables it.</summary>
+    public long DefragmentFromBytes { get; init; }
+
+    /// <summary>The user's request to recover from a loss of quorum, if any.</summary>
+    public RecoveryRequest? Recovery { get; init; }
+    /// <summary>The version in the image's tag; null if the tag is not a version or version checks are disabled.
+    /// </summary>
+    public Version? Version { get; init; }
+
+    /// <summary>Why the requested version is refused; null if it is allowed.</summary>
+    public string? VersionRefusal { get; init; }
+
+    /// <summary>The requested version change; null if there is none or it is refused.</summary>
+    public DesiredUpgrade? Upgrade { get; init; }
+
+    /// <summary>Whether the cluster starts by adopting a running etcd cluster.</summary>
+    public bool Adopts { get; init; }
+
+    /// <summary>Whether to remove the original etcd members once the new members have joined.</summary>
+    public bool IsAdoptionFinal { get; init; }
+
+    /// <summary>A spec error that the schema did not catch; null if the spec is valid.</summary>
+    public string? Problem { get; init; }
+
+    public PlanTimeouts Times { get; init; } = new();
+
+    /// <summary>Member numbers only increase, so a replacement never reuses a name.</summary>
+    public string MemberName(int serial) => $"{Name}-{serial}";
+
+    /// <summary>The number in a member's name; -1 if the name does not belong to this cluster.</summary>
+    public int SerialOf(string member) =>
+        member.StartsWith(Name + "-", StringComparison.Ordinal) &&
+        int.TryParse(member.AsSpan(Name.Length + 1), out int serial) && MemberName(serial) == member
+            ? serial
+            : -1;
+}

@@ -1,0 +1,73 @@
+namespace Kv.Operator.Planning;
+
+/// <summary>One member's record, pod, volume, member list entry and reported status, joined by name.</summary>
+public sealed class MemberContext(
+    PlanContext scene,
+    MemberRecord record,
+    ObservedPod? pod,
+    ObservedVolume? volume,
+    MemberEntry? entry,
+    ObservedMemberStatus? answer)
+{
+    public MemberRecord Record => record;
+
+    public string Name => record.Name;
+
+    public ObservedPod? Pod => pod;
+
+    public ObservedVolume? Volume => volume;
+
+    /// <summary>The entry in the member list; null if the member is not listed or the list is unavailable.</summary>
+    public MemberEntry? Entry => entry;
+
+    public ObservedMemberStatus? Answer => answer;
+
+    public bool IsVoter => entry is { IsLearner: false };
+
+    public bool IsLearner => entry is { IsLearner: true };
+
+    public bool IsLeader => entry is not null && entry.Id == scene.LeaderId;
+
+    /// <summary>Whether the member is a voter that responds with the expected identity, serves linearizable reads, is
+    /// caught up with the leader, and is not suspected of corruption.</summary>
+    public bool IsHealthy => entry is not null && scene.IsHealthy(entry);
+
+    public bool IsOutdated => pod is { IsTerminating: false } && pod.Template != scene.Desired.Template;
+
+    /// <summary>Whether the pod has the desired template and is not terminating. A terminating pod may still respond,
+    /// but that proves nothing about its replacement.</summary>
+    public bool IsUpdated => pod is { IsTerminating: false } && pod.Template == scene.Desired.Template;
+
+    /// <summary>Whether the member is down: it does not respond and its pod is not ready.</summary>
+    public bool IsIdle => answer is null && pod?.ReadySince is null;
+
+    /// <summary>Whether the member's volume exists and can be mounted.</summary>
+    public bool HasVolume => volume is { IsOurs: true, IsTerminating: false, IsLost: false };
+
+    /// <summary>Whether the volume holds this cluster's data. The first member has data before its volume can be marked
+    /// with the cluster ID.</summary>
+    public bool HasData => HasVolume &&
+        (volume!.MarkedFor == scene.Observed.Record.ClusterId || (volume.MarkedFor == 0 && IsFormingSeed));
+
+    /// <summary>Whether the member has ever had data of this cluster. If so, starting it empty would lose votes and
+    /// entries that it has acknowledged.</summary>
+    public bool HadData =>
+        record.Phase is MemberPhase.Ready or MemberPhase.Leaving || entry is { HasStarted: true } ||
+        (record.IsSeed && scene.Observed.Record.ClusterId != 0);
+
+    public bool HasNodeTimedOut => scene.Now - pod?.NodeDownSince >= scene.Desired.Times.NodeTimeout;
+
+    private bool IsFormingSeed => record is { IsSeed: true, Phase: MemberPhase.Joining };
+
+    /// <summary>The pod's problem as reported by Kubernetes, formatted as a message suffix.</summary>
+    public string ProblemSuffix => pod is { ProblemText.Length: > 0 } ? $" ({pod.ProblemText})" : "";
+
+    /// <summary>How long the member has not been serving, counted from the creation of its current pod at the earliest.
+    /// </summary>
+    public TimeSpan SilentFor(DateTimeOffset now)
+    {
+        DateTimeOffset since = record.SilentSince ?? now;
+        DateTimeOffset young = pod?.CreatedAt ?? since;
+        return now - (young > since ? young : since);
+    }
+}

@@ -1,0 +1,124 @@
+namespace Kv.Operator.Planning;
+
+/// <summary>The state of a cluster as observed in one reconcile. Nothing carries over from earlier reconciles except
+/// <see cref="Record"/>, which is read from the status, and some counters that are safe to lose.</summary>
+public sealed record ObservedCluster
+{
+    public required DateTimeOffset Now { get; init; }
+
+    public required ClusterRecord Record { get; init; }
+
+    public bool HasFinalizer { get; init; } = true;
+
+    public IReadOnlyList<ObservedPod> Pods { get; init; } = [];
+
+    public IReadOnlyList<ObservedVolume> Volumes { get; init; } = [];
+
+    /// <summary>The member list from a linearizable read; null if no member could serve one.</summary>
+    public IReadOnlyList<MemberEntry>? Members { get; init; }
+
+    /// <summary>The status of each member that responded.</summary>
+    public IReadOnlyList<ObservedMemberStatus> Answers { get; init; } = [];
+
+    public IReadOnlyList<ObservedAlarm> Alarms { get; init; } = [];
+
+    /// <summary>Whether the storage class allows volume expansion.</summary>
+    public bool CanVolumesGrow { get; init; }
+
+    /// <summary>The error if a recent request to expand a volume was rejected; otherwise null.</summary>
+    public string? ResizeRefusal { get; init; }
+
+    /// <summary>Why the bootstrap or recovery snapshot cannot be read; null if it can be, or if none is needed.
+    /// </summary>
+    public string? SnapshotProblem { get; init; }
+    /// <summary>The state of the etcd cluster being adopted; null if no adoption is in progress.</summary>
+    public ObservedSource? Source { get; init; }
+
+    /// <summary>The pre-upgrade KvSnapshot named in the record; null if it does not exist.</summary>
+    public ObservedUpgradeSnapshot? UpgradeSnapshot { get; init; }
+
+    /// <summary>Whether a snapshot is in progress. Checked only when a defragmentation is due; otherwise false.
+    /// </summary>
+    public bool IsSnapshotRunning { get; init; }
+
+    /// <summary>The number of consecutive failed leadership transfers.</summary>
+    public int LeaderMoveFailures { get; init; }
+
+    /// <summary>When and why the last compaction failed; null if it succeeded.</summary>
+    public (DateTimeOffset At, string Why)? CompactionFailure { get; init; }
+}
+
+/// <summary>An entry of the cluster's member list. <see cref="Member"/> is derived from the host of the peer URL, never
+/// from the list position or the self-reported name. A member that the operator does not manage is named <c>~</c> plus
+/// its ID.</summary>
+public sealed record MemberEntry(ulong Id, string Member, string PeerUrl)
+{
+    public bool IsLearner { get; init; }
+
+    /// <summary>Whether the member has published its name, which it does on its first start.</summary>
+    public bool HasStarted { get; init; }
+
+    /// <summary>The name that the member published.</summary>
+    public string PublishedName { get; init; } = "";
+
+    /// <summary>Peer URLs other than <see cref="PeerUrl"/>.</summary>
+    public IReadOnlyList<string> OtherPeerUrls { get; init; } = [];
+
+    public bool IsOurs => !Member.StartsWith('~');
+}
+
+/// <summary>The observed state of an etcd cluster being adopted.</summary>
+/// <param name="ClusterId">Its ID; 0 if no endpoint responded.</param>
+public sealed record ObservedSource(ulong ClusterId)
+{
+    /// <summary>The problem that blocks the adoption, if any.</summary>
+    public Obstacle? Obstacle { get; init; }
+
+    /// <summary>Describes the obstacle for users.</summary>
+    public string Trouble { get; init; } = "";
+}
+
+/// <summary>The status that one member reported.</summary>
+public sealed record ObservedMemberStatus(string Member, ulong Id, ulong ClusterId)
+{
+    /// <summary>The leader as this member sees it; 0 for none.</summary>
+    public ulong LeaderId { get; init; }
+
+    public bool IsLearner { get; init; }
+
+    public ulong RaftIndex { get; init; }
+
+    public ulong AppliedIndex { get; init; }
+
+    public ulong Term { get; init; }
+
+    /// <summary>Whether a linearizable read through the member succeeded, which proves that it takes part in the
+    /// cluster.</summary>
+    public bool ServesReads { get; init; }
+
+    /// <summary>The number of consecutive observations in which the member was caught up with the leader.</summary>
+    public int CaughtUpObservations { get; init; }
+
+    /// <summary>This member's view of the membership, in a canonical form for comparison.</summary>
+    public string MembersSeen { get; init; } = "";
+
+    public long StoreBytes { get; init; }
+
+    public long StoreInUseBytes { get; init; }
+
+    public string Version { get; init; } = "";
+
+    /// <summary>The cluster version; empty if not reported.</summary>
+    public string ClusterVersion { get; init; } = "";
+
+    /// <summary>The storage version; empty if not reported, as with etcd 3.5.</summary>
+    public string DataVersion { get; init; } = "";
+}
+
+public enum AlarmKind
+{
+    NoSpace,
+    Corrupt,
+}
+
+public sealed record ObservedAlarm(ulong MemberId, AlarmKind Kind);

@@ -1,0 +1,111 @@
+namespace Kv.Operator.Planning;
+
+/// <summary>Why a pod does not run, as far as Kubernetes knows.</summary>
+public enum PodProblem
+{
+    None,
+    Unschedulable,
+    ImageMissing,
+    Crashing,
+    OutOfMemory,
+
+    /// <summary>An init container is failing.</summary>
+    InitFailing,
+}
+
+/// <summary>The observed pod of a member. <see cref="Version"/> is its resource version, used as a delete precondition
+/// so that a pod that has changed since is not deleted.</summary>
+public sealed record ObservedPod(string Member, string Uid, string Version)
+{
+    /// <summary>Whether the pod belongs to this KvCluster rather than an earlier one with the same name.</summary>
+    public bool IsOurs { get; init; } = true;
+
+    public required string Template { get; init; }
+
+    public required DateTimeOffset CreatedAt { get; init; }
+
+    public bool IsTerminating { get; init; }
+
+    /// <summary>Whether the pod is in a terminal phase, for example after eviction.</summary>
+    public bool IsFinished { get; init; }
+
+    /// <summary>When the pod became ready; null if it is not ready.</summary>
+    public DateTimeOffset? ReadySince { get; init; }
+
+    /// <summary>The --initial-cluster value of a joining pod; empty if it starts from existing data.</summary>
+    public string InitialCluster { get; init; } = "";
+
+    /// <summary>The number of the recovery that started this pod with --force-new-cluster; otherwise 0.</summary>
+    public int Recovery { get; init; }
+
+    /// <summary>Whether the client Service may select the pod.</summary>
+    public bool IsOpenToClients { get; init; }
+
+    /// <summary>The Kubernetes node; empty until the pod is scheduled.</summary>
+    public string Node { get; init; } = "";
+
+    /// <summary>The zone of its node; empty if that is not known.</summary>
+    public string Zone { get; init; } = "";
+
+    /// <summary>Recent restarts of the kv-node container since the pod was last ready.</summary>
+    public int Crashes { get; init; }
+
+    /// <summary>Whether something other than its data explains why it fails, such as memory or a sidecar.</summary>
+    public bool HasExternalFault { get; init; }
+
+    /// <summary>Since when its node, or the node that holds its volume, is down; null if it is not.</summary>
+    public DateTimeOffset? NodeDownSince { get; init; }
+
+    public PodProblem Trouble { get; init; }
+
+    /// <summary>The problem as described by Kubernetes.</summary>
+    public string ProblemText { get; init; } = "";
+}
+
+/// <summary>The observed PersistentVolumeClaim of a member.</summary>
+public sealed record ObservedVolume(string Member, string Uid, string Version)
+{
+    public bool IsOurs { get; init; } = true;
+
+    public bool IsTerminating { get; init; }
+
+    /// <summary>Whether the bound volume no longer exists, or is reachable only from a deleted node.</summary>
+    public bool IsLost { get; init; }
+
+    /// <summary>The ID of the cluster whose data the volume holds; 0 if it has not been marked.</summary>
+    public ulong MarkedFor { get; init; }
+
+    /// <summary>Whether the volume was kept after its member left, and now belongs to no member.</summary>
+    public bool IsRetained { get; init; }
+
+    public long RequestedBytes { get; init; }
+
+    public long CapacityBytes { get; init; }
+
+    /// <summary>Whether an expansion is waiting for the file system resize, which may need a remount.</summary>
+    public bool AwaitsRestart { get; init; }
+
+    /// <summary>The volume's problem as described by Kubernetes, if any.</summary>
+    public string ProblemText { get; init; } = "";
+
+    public DateTimeOffset? ResizePendingSince { get; init; }
+
+    /// <summary>Whether an earlier KvCluster of the same name left it behind.</summary>
+    public bool IsLeftOver { get; init; }
+
+    /// <summary>Whether it was taken over from an earlier KvCluster.</summary>
+    public bool IsResumed { get; init; }
+
+    /// <summary>Whether its member is known to have been removed, or fenced by a recovery.</summary>
+    public bool IsStale { get; init; }
+
+    /// <summary>The voters when its cluster was deleted; empty if they were not recorded.</summary>
+    public IReadOnlyList<string> Voters { get; init; } = [];
+
+    public string? StorageClass { get; init; }
+
+    /// <summary>The class that the spec named when it was created; null if none was recorded.</summary>
+    public string? RequestedClass { get; init; }
+
+    public bool HoldsOtherThan(ulong clusterId) => MarkedFor != 0 && MarkedFor != clusterId;
+}

@@ -1,0 +1,129 @@
+namespace Kv.Operator.Planning;
+
+/// <summary>The input of the planning rules: the desired and observed state, plus values derived from them.</summary>
+public sealed class PlanContext
+{
+    /// <summary>A member counts as caught up if it is at most this many entries behind the leader.</summary>
+    public const ulong LagMax = 1000;
+
+    public PlanContext(DesiredCluster wanted, ObservedCluster found)
+    {
+        Desired = wanted;
+        Observed = found;
+        LeaderId = FindLeader(found);
+        Members = [.. found.Record.Members.Select(Join)];
+        MemberEntry[] voters = [.. (found.Members ?? []).Where(entry => !entry.IsLearner)];
+        Quorum = new Quorum(voters.Length, voters.Count(IsHealthy));
+    }
+
+    public DesiredCluster Desired { get; }
+
+    public ObservedCluster Observed { get; }
+
+    public DateTimeOffset Now => Observed.Now;
+
+    public IReadOnlyList<MemberContext> Members { get; }
+
+    /// <summary>Counts all voters, including those that the operator does not manage.</summary>
+    public Quorum Quorum { get; }
+
+    /// <summary>The leader according to the member with the highest term; 0 for none.</summary>
+    public ulong LeaderId { get; }
+
+    public bool HasFormed => Observed.Record.ClusterId != 0;
+
+    public IEnumerable<MemberContext> Voters => Members.Where(member => member.IsVoter);
+
+    public IEnumerable<MemberContext> Ready => Members.Where(member => member.Record.Phase == MemberPhase.Ready);
+
+    /// <summary>The number of ready and joining members.</summary>
+    public int StayingCount =>
+        Members.Count(member => member.Record.Phase is MemberPhase.Ready or MemberPhase.Joining);
+
+    public MemberEntry? Learner => Observed.Members?.FirstOrDefault(entry => entry.IsLearner);
+
+    /// <summary>Whether an etcd cluster is being adopted and may still have original members.</summary>
+    public bool IsAdopting => Desired.Adopts && Observed.Record.AdoptedAt is null;
+
+    /// <summary>Members that the operator does not manage; empty if the member list is unavailable.</summary>
+    public IEnumerable<MemberEntry> Others => (Observed.Members ?? []).Where(entry => !entry.IsOurs);
+
+    public TimeSpan Recheck => Desired.Times.Recheck;
+
+    /// <summary>Whether all responding voters report the same membership. If not, a change is still being applied.
+    /// </summary>
+    public bool DoViewsAgree =>
+        Observed.Answers.Where(answer => !answer.IsLearner && answer.LeaderId != 0)
+            .Select(answer => answer.MembersSeen).Distinct(StringComparer.Ordinal).Count() <= 1;
+
+    public ObservedMemberStatus? AnswerOf(MemberEntry entry) =>
+        Observed.Answers.FirstOrDefault(answer => answer.Member == entry.Member);
+
+    public bool HasAlarm(ulong memberId, AlarmKind kind) =>
+        Observed.Alarms.Any(alarm => alarm.MemberId == memberId && alarm.Kind == kind);
+
+    public bool HasAlarm(AlarmKind kind) => Observed.Alarms.Any(alarm => alarm.Kind == kind);
+
+    public bool IsHealthy(MemberEntry entry) =>
+        !entry.IsLearner && AnswerOf(entry) is { IsLearner: false, ServesReads: true } answer &&
+        answer.Id == entry.Id && IsOurs(answer) && LagOf(answer) <= LagMax &&
+        !HasAlarm(entry.Id, AlarmKind.Corrupt);
+
+    /// <summary>Whether a surplus member may be removed. A quorum of the remaining voters must be healthy and have
+    /// intact volumes. A voter whose volume is being deleted does not count, because it cannot survive a restart.
+    /// </summary>
+    public bool CanSpare(MemberContext member)
+    {
+        int lasting = Members.Count(other =>
+            other != member && other is { IsVoter: true, IsHealthy: true, HasData: true });
+        int foreign = (Observed.Members ?? []).Count(entry => !entry.IsOurs && IsHealthy(entry));
+        return Quorum.AllowsRemovalOf(member.IsHealthy) && new Quorum(Quorum.Voters - 1, lasting + foreign).Holds;
+    }
+
+    /// <summary>How far the member's applied index is behind the highest Raft index of any member.</summary>
+    public ulong LagOf(ObservedMemberStatus answer)
+    {
+        ulong furthest = Observed.Answers.Max(other => other.RaftIndex);
+        return furthest > answer.AppliedIndex ? furthest - answer.AppliedIndex : 0;
+    }
+
+    /// <summary>The --initial-cluster value for a joining member.</summary>
+    public string InitialCluster() =>
+        string.Join(',', (Observed.Members ?? []).OrderBy(entry => entry.PeerUrl, StringComparer.Ordinal)
+            .SelectMany(entry => entry.OtherPeerUrls.Prepend(entry.PeerUrl)
+                .Select(url => $"{entry.Member.TrimStart('~')}={url}")));
+
+    /// <summary>The member IDs, in a canonical form for comparison.</summary>
+    public string MembersNow() =>
+        string.Join(' ', (Observed.Members ?? []).OrderBy(entry => entry.Id)
+            .Select(entry => $"{entry.Id:x}{(entry.IsLearner ? "(learner)" : "")}"));
+
+    /// <summary>The next member number that no claim or pod uses.</summary>
+    public int NextFreeSerial()
+    {
+        HashSet<string> taken =
+            [.. Observed.Volumes.Select(volume => volume.Member), .. Observed.Pods.Select(pod => pod.Member)];
+        int serial = Observed.Record.NextSerial;
+        while (taken.Contains(Desired.MemberName(serial)))
+            serial++;
+        return serial;
+    }
+
+    public ClusterAction.Wait Wait(string why) => new(why, Recheck);
+
+    private bool IsOurs(ObservedMemberStatus answer) => !HasFormed || answer.ClusterId == Observed.Record.ClusterId;
+
+    private MemberContext Join(MemberRecord record) => new(
+        this,
+        record,
+        Observed.Pods.FirstOrDefault(pod => pod.Member == record.Name),
+        Observed.Volumes.FirstOrDefault(volume => volume.Member == record.Name),
+        Observed.Members?.FirstOrDefault(entry => entry.Member == record.Name),
+        Observed.Answers.FirstOrDefault(answer => answer.Member == record.Name));
+
+    private static ulong FindLeader(ObservedCluster found) =>
+        found.Answers.Where(answer => answer.LeaderId != 0)
+            .OrderByDescending(answer => answer.Term)
+            .Select(answer => answer.LeaderId)
+            .FirstOrDefault();
+}

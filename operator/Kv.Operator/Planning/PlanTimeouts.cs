@@ -1,0 +1,53 @@
+namespace Kv.Operator.Planning;
+
+/// <summary>The planner's timeouts, intervals and retry limits.</summary>
+public sealed record PlanTimeouts
+{
+    /// <summary>The polling interval while an operation is in progress.</summary>
+    public TimeSpan Recheck { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>A member that does not serve for this long is restarted. The delay lets the kubelet try first.
+    /// </summary>
+    public TimeSpan SilentBeforeRestart { get; init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>The delay between a member's first and second restart. It doubles with each further restart.</summary>
+    public TimeSpan BetweenRestarts { get; init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>A member is replaced after this many unsuccessful restarts.</summary>
+    public int RestartsMax { get; init; } = 3;
+
+    /// <summary>After this many container restarts, a member's data is presumed bad, provided that its template works
+    /// on another member.</summary>
+    public int CrashesMax { get; init; } = 5;
+
+    /// <summary>A learner that has not caught up within this time is removed, because it blocks other repairs.
+    /// </summary>
+    public TimeSpan LearnerDeadline { get; init; } = TimeSpan.FromMinutes(30);
+
+    /// <summary>A rolling update stops if an updated pod is not healthy within this time.</summary>
+    public TimeSpan RollDeadline { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long a restarted member must be ready before the next one is restarted.</summary>
+    public TimeSpan StableBeforeNext { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>A loss of quorum shorter than this is treated as transient.</summary>
+    public TimeSpan QuorumLostAfter { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>The interval between attempts to free space in a full database.</summary>
+    public TimeSpan BetweenSpaceRecoveries { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The retry delay after a failed compaction. Other actions continue meanwhile.</summary>
+    public TimeSpan BetweenCompactions { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>The retry delay after a failed pre-upgrade snapshot.</summary>
+    public TimeSpan BetweenUpgradeSnapshots { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The minimum interval between defragmentations of one member.</summary>
+    public TimeSpan BetweenDefragmentations { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long a member's node may be down before the member is replaced. Allows for a reboot.</summary>
+    public TimeSpan NodeTimeout { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long the kubelet gets to expand a mounted file system before the pod is restarted.</summary>
+    public TimeSpan OnlineResizeTimeout { get; init; } = TimeSpan.FromMinutes(5);
+}

@@ -1,0 +1,163 @@
+namespace Kv.Operator.Planning.Rules;
+
+/// <summary>Bootstraps a one-member cluster. All later members join as learners, because a static bootstrap of several
+/// members could split and could not be changed halfway.</summary>
+public static class FormationRules
+{
+    public static ClusterAction? TakeInHand(PlanContext scene) =>
+        scene.Observed.HasFinalizer || !scene.Desired.NeedsFinalizer
+            ? null
+            : new ClusterAction.TakeInHand("Adding the finalizer to the new cluster.");
+
+    /// <summary>Another owner's objects are never taken over, overwritten or deleted.</summary>
+    public static ClusterAction? RefuseForeignObjects(PlanContext scene)
+    {
+        foreach (MemberContext member in scene.Members)
+        {
+            if (ResumeRules.ResolveCollision(scene, member) is { } resolution)
+                return resolution;
+            if (member.Volume is { IsOurs: false })
+            {
+                return new ClusterAction.Blocked(
+                    Obstacle.ForeignObject,
+                    $"The PersistentVolumeClaim for {member.Name} already exists and does not belong to this " +
+                    "cluster. Delete it if its data is not needed, or give the KvCluster another name.");
+            }
+
+            if (member.Pod is { IsOurs: false })
+            {
+                return new ClusterAction.Blocked(
+                    Obstacle.ForeignObject,
+                    $"The Pod {member.Name} already exists and does not belong to this cluster. Delete the Pod.");
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Rebuilds the record from the volumes if the status was lost, for example after a restore of Kubernetes'
+    /// own etcd.</summary>
+    public static ClusterAction? Recall(PlanContext scene)
+    {
+        if (ResumeRules.Resume(scene) is { } resuming)
+            return resuming;
+
+        ObservedVolume[] ours =
+        [
+            .. scene.Observed.Volumes
+                .Where(volume => volume is { IsOurs: true, IsRetained: false, IsTerminating: false }),
+        ];
+        if (!scene.HasFormed && ours.FirstOrDefault(volume => volume.MarkedFor != 0) is { } marked)
+        {
+            return new ClusterAction.LatchCluster(
+                marked.MarkedFor, $"Restored the cluster ID from the volume of {marked.Member}.");
+        }
+
+        if (ours.FirstOrDefault(volume => scene.Observed.Record.Find(volume.Member) is null) is { } unknown)
+            return Recall(scene, unknown);
+
+        ObservedPod? stray = scene.Observed.Pods.FirstOrDefault(pod =>
+            pod is { IsOurs: true, IsTerminating: false } && scene.Observed.Record.Find(pod.Member) is null);
+        return stray is null
+            ? RecallFromMembers(scene)
+            : new ClusterAction.DeletePod(
+                stray.Member, stray.Uid, stray.Version, "The pod belongs to no known member.");
+    }
+
+    /// <summary>Records a member that the operator added but has no record of, because the request seemed to have
+    /// failed. As a learner it would block other joins, so it must be promoted or removed.</summary>
+    private static ClusterAction.Recall? RecallFromMembers(PlanContext scene)
+    {
+        MemberEntry? stray = (scene.Observed.Members ?? []).FirstOrDefault(entry =>
+            scene.HasFormed && scene.Desired.SerialOf(entry.Member) >= 0 &&
+            scene.Observed.Record.Find(entry.Member) is null);
+        return stray is null
+            ? null
+            : new ClusterAction.Recall(
+                stray.Member,
+                scene.Desired.SerialOf(stray.Member),
+                MemberPhase.Joining,
+                "It is in the member list but was missing from the status.");
+    }
+
+    public static ClusterAction? Bootstrap(PlanContext scene)
+    {
+        if (scene.HasFormed)
+            return null;
+        if (scene.IsAdopting)
+            return AdoptionRules.Begin(scene);
+
+        if (scene.Members is not [{ } seed, ..])
+        {
+            bool hadAnother = scene.Observed.Record.Recovery is null &&
+                scene.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: true, MarkedFor: not 0 });
+            if (hadAnother)
+            {
+                return new ClusterAction.Blocked(
+                    Obstacle.DataLost,
+                    "The status of this cluster is lost, and only retained PersistentVolumeClaims of former members " +
+                    "remain. Delete them to start an empty cluster, or create a new KvCluster from a snapshot.");
+            }
+
+            int serial = scene.NextFreeSerial();
+            return new ClusterAction.Join(
+                scene.Desired.MemberName(serial), serial, IsSeed: true, "It is the cluster's first member.");
+        }
+
+        if (seed.Pod is null && scene.Observed.SnapshotProblem is { } problem)
+            return new ClusterAction.Blocked(Obstacle.RestoreFailed, problem);
+        if (seed.Volume is null)
+            return new ClusterAction.CreateVolume(seed.Name, "This is the cluster's first member.");
+        if (seed.Volume.IsTerminating)
+            return ReattachRules.Unmount(scene, seed);
+        if (VolumeRules.CorrectClass(scene, seed) is { } correction)
+            return correction;
+        if (seed.Pod is null)
+        {
+            return new ClusterAction.CreatePod(
+                seed.Name, PodStart.FormCluster, "", "The first member forms the cluster.");
+        }
+
+        if ((VolumeRules.GrowFirst(scene, seed) ?? ReattachRules.DeleteDeadPod(scene)) is { } mending)
+            return mending;
+
+        if (seed.Pod.Trouble == PodProblem.InitFailing)
+        {
+            return new ClusterAction.Blocked(
+                Obstacle.RestoreFailed,
+                $"{seed.Name} cannot restore the snapshot: {seed.Pod.ProblemText}.{VolumeRules.SuffixOf(scene, seed)}");
+        }
+
+        return seed.Answer is null || scene.Observed.Members is null
+            ? scene.Wait($"{seed.Name} to form the cluster{seed.ProblemSuffix}")
+            : Latch(seed, scene.Observed.Members);
+    }
+
+    private static ClusterAction Latch(MemberContext seed, IReadOnlyList<MemberEntry> members)
+    {
+        bool isAlone = members.Count == 1 && members[0].Member == seed.Name;
+        return isAlone
+            ? new ClusterAction.LatchCluster(seed.Answer!.ClusterId, $"{seed.Name} formed the cluster.")
+            : new ClusterAction.Blocked(
+                Obstacle.UnexpectedMembers,
+                $"{seed.Name} should have formed a new cluster by itself, but reports an unexpected member list of " +
+                $"size {members.Count}. Check whether its volume holds another cluster's data.");
+    }
+
+    private static ClusterAction? Recall(PlanContext scene, ObservedVolume volume)
+    {
+        int serial = scene.Desired.SerialOf(volume.Member);
+        if (serial < 0)
+            return null;
+
+        if (!scene.HasFormed)
+        {
+            return new ClusterAction.Join(
+                volume.Member, serial, IsSeed: true, "An unused volume already exists for it.");
+        }
+
+        MemberPhase phase = volume.MarkedFor == 0 ? MemberPhase.Joining : MemberPhase.Ready;
+        return new ClusterAction.Recall(
+            volume.Member, serial, phase, "It has a volume but was missing from the status.");
+    }
+}

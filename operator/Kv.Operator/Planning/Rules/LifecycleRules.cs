@@ -1,0 +1,61 @@
+namespace Kv.Operator.Planning.Rules;
+
+/// <summary>Handles deletion, pausing and invalid specs.</summary>
+public static class LifecycleRules
+{
+    /// <summary>Deletes a cluster in any state. It makes no membership changes, because the last members could not
+    /// commit them. Volumes are handled only once no process can write to them.</summary>
+    public static ClusterAction? Delete(PlanContext scene)
+    {
+        if (!scene.Desired.IsDeleting)
+            return null;
+        if (!scene.Observed.HasFinalizer)
+            return new ClusterAction.Nothing("The cluster is deleted.");
+
+        ObservedPod[] pods = [.. scene.Observed.Pods.Where(pod => pod.IsOurs && !IsAbandoned(scene, pod))];
+        if (pods.FirstOrDefault(pod => !pod.IsTerminating) is { } pod)
+            return new ClusterAction.DeletePod(pod.Member, pod.Uid, pod.Version, "The cluster is being deleted.");
+        if (pods.Length > 0)
+            return scene.Wait($"pod {pods[0].Member} to terminate");
+
+        return Volumes(scene) ?? new ClusterAction.LetGo("Cleanup is complete. Removing the finalizer.");
+    }
+
+    public static ClusterAction? Pause(PlanContext scene) =>
+        scene.Desired.IsPaused
+            ? new ClusterAction.Nothing("Reconciliation is paused. Set spec.paused to false to resume.")
+            : null;
+
+    public static ClusterAction? RefuseInvalid(PlanContext scene) =>
+        scene.Desired.Problem is { } problem ? new ClusterAction.Blocked(Obstacle.InvalidSpec, problem) : null;
+
+    private static ClusterAction? Volumes(PlanContext scene)
+    {
+        foreach (ObservedVolume volume in scene.Observed.Volumes)
+        {
+            if (!volume.IsOurs || volume.IsRetained)
+                continue;
+            bool isKept = scene.Desired.WhenDeleted == VolumeRetentionPolicy.Retain && !volume.IsTerminating;
+            if (isKept)
+            {
+                return new ClusterAction.RetainVolume(
+                    volume.Member, volume.Uid, "spec.storage.retention.whenDeleted is Retain.");
+            }
+
+            if (volume.HoldsOtherThan(scene.Observed.Record.ClusterId) && !volume.IsTerminating)
+                return new ClusterAction.RetainVolume(volume.Member, volume.Uid, "It holds another cluster's data.");
+
+            return volume.IsTerminating
+                ? scene.Wait($"the volume of {volume.Member} to be deleted")
+                : new ClusterAction.DeleteVolume(
+                    volume.Member, volume.Uid, volume.Version, "The cluster is being deleted.");
+        }
+
+        return null;
+    }
+
+    /// <summary>The pod of a replaced member on a dead node may never end, and its volume is already retained.
+    /// </summary>
+    private static bool IsAbandoned(PlanContext scene, ObservedPod pod) =>
+        pod is { IsTerminating: true, NodeDownSince: not null } && scene.Observed.Record.Find(pod.Member) is null;
+}

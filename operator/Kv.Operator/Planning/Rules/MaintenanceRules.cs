@@ -1,0 +1,32 @@
+namespace Kv.Operator.Planning.Rules;
+
+/// <summary>Maintenance that runs when there is nothing else to do.</summary>
+public static class MaintenanceRules
+{
+    /// <summary>Defragments members with much unused space, one at a time and the leader last. Runs only if all voters
+    /// are healthy and no snapshot is in progress, because it would delay or restart the snapshot.</summary>
+    public static ClusterAction? Defragment(PlanContext scene)
+    {
+        MemberContext? next = DueMember(scene);
+        return next is null || scene.Observed.IsSnapshotRunning
+            ? null
+            : new ClusterAction.Defragment(next.Name, "Its unused space has reached the defragmentation threshold.");
+    }
+
+    /// <summary>The next member to defragment, ignoring running snapshots; null if none is due.</summary>
+    internal static MemberContext? DueMember(PlanContext scene)
+    {
+        long from = scene.Desired.DefragmentFromBytes;
+        if (from == 0 || !scene.Quorum.AreAllHealthy)
+            return null;
+
+        return scene.Voters
+            .Where(member => IsDue(scene, member) && member.Answer!.StoreBytes - member.Answer.StoreInUseBytes >= from)
+            .OrderBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
+            .FirstOrDefault();
+    }
+
+    private static bool IsDue(PlanContext scene, MemberContext member) =>
+        member.IsHealthy && (member.Record.DefragmentedAt is not { } last ||
+            scene.Now - last >= scene.Desired.Times.BetweenDefragmentations);
+}

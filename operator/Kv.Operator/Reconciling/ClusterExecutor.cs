@@ -1,0 +1,276 @@
+using System.Globalization;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Members;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+using Kv.Operator.Snapshots;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>Carries out the plan's actions. An action may be repeated after an operator crash, so "already exists" and
+/// "not found" count as success. Preconditions ensure that only the observed objects are modified.</summary>
+public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient calls)
+{
+    /// <exception cref="KubernetesException">The API server rejected the action; the next reconcile plans again.
+    /// </exception>
+    /// <exception cref="MemberCallException">The cluster rejected the action; the next reconcile plans again.
+    /// </exception>
+    public Task DoAsync(
+        ClusterLayout layout,
+        Observation seen,
+        ReconcileState memory,
+        ClusterAction action,
+        CancellationToken stop) => action switch
+        {
+            ClusterAction.TakeInHand => SetFinalizerAsync(layout, isWanted: true, stop),
+            ClusterAction.LetGo => SetFinalizerAsync(layout, isWanted: false, stop),
+            ClusterAction.CreateVolume create => CreateAsync(NewVolume(layout, seen, create.Member), stop),
+            ClusterAction.MarkVolume mark => ChangeVolumeAsync(
+                layout, mark.Member, mark.Uid,
+                claim => claim.SetAnnotation(Names.InitializedFor, StatusRecord.FormatId(mark.ClusterId)), stop),
+            ClusterAction.GrowVolume grow => ChangeVolumeAsync(
+                layout, grow.Member, grow.Uid, claim => Grow(layout, claim), stop),
+            ClusterAction.RetainVolume retain => ChangeVolumeAsync(
+                layout, retain.Member, retain.Uid, claim => Retain(layout, seen.Observed.Record, claim), stop),
+            ClusterAction.ResumeVolume resume => ChangeVolumeAsync(
+                layout, resume.Member, resume.Uid, claim => Resume(layout, claim), stop),
+            ClusterAction.FenceVolume fence => ChangeVolumeAsync(
+                layout, fence.Member, fence.Uid, claim => Fence(claim, fence.Recovery), stop),
+            ClusterAction.DropRequest drop => DropRequestAsync(layout, drop.Request, stop),
+            ClusterAction.DeleteVolume delete => client.DeleteAsync<V1PersistentVolumeClaim>(
+                ClusterLayout.VolumeNameOf(delete.Member), layout.Namespace, Exactly(delete.Uid, delete.Version), stop),
+            ClusterAction.CreatePod create => CreatePodAsync(layout, seen, create, stop),
+            ClusterAction.TakeSnapshot take => CreateAsync(UpgradeSnapshots.Build(layout, take), stop),
+            ClusterAction.DropSnapshot drop => client.DeleteAsync<V1KvSnapshot>(
+                drop.Name, layout.Namespace, Exactly(drop.Uid, drop.Version), stop),
+            ClusterAction.OpenToClients open => OpenAsync(layout, open, stop),
+            ClusterAction.DeletePod delete => client.DeleteAsync<V1Pod>(
+                delete.Member, layout.Namespace, Exactly(delete.Uid, delete.Version), stop),
+            ClusterAction.RestartPod restart => RestartAsync(layout, seen, restart, stop),
+            _ => AskClusterAsync(layout, seen, memory, action, stop),
+        };
+
+    private Task AskClusterAsync(
+        ClusterLayout layout,
+        Observation seen,
+        ReconcileState memory,
+        ClusterAction action,
+        CancellationToken stop)
+    {
+        MemberEndpoint PreferredEndpoint() =>
+            seen.PreferredEndpoint() ?? throw new MemberCallException("No member of the cluster responds.");
+        return action switch
+        {
+            ClusterAction.AddLearner add =>
+                calls.AddLearnerAsync(PreferredEndpoint(), layout.PeerUrlOf(add.Member), stop),
+            ClusterAction.Promote promote => calls.PromoteAsync(PreferredEndpoint(), promote.Id, stop),
+            ClusterAction.Remove remove => calls.RemoveAsync(PreferredEndpoint(), remove.Id, stop),
+            ClusterAction.MoveLeader move => MoveLeaderAsync(seen, memory, move, stop),
+            ClusterAction.Compact => CompactAsync(PreferredEndpoint(), seen, memory, stop),
+            ClusterAction.Defragment shorten => calls.DefragmentAsync(EndpointOf(seen, shorten.Member), stop),
+            ClusterAction.Disarm disarm =>
+                calls.DisarmAsync(PreferredEndpoint(), new ObservedAlarm(disarm.MemberId, disarm.Kind), stop),
+            _ => Task.CompletedTask, // the action only updates the record
+        };
+    }
+
+    private async Task CompactAsync(
+        MemberEndpoint member, Observation seen, ReconcileState memory, CancellationToken stop)
+    {
+        try
+        {
+            await calls.CompactAsync(member, stop);
+            memory.CompactionFailure = null;
+        }
+        catch (MemberCallException failure)
+        {
+            memory.CompactionFailure = (seen.Observed.Now, failure.Message);
+            throw;
+        }
+    }
+
+    private async Task MoveLeaderAsync(
+        Observation seen, ReconcileState memory, ClusterAction.MoveLeader move, CancellationToken stop)
+    {
+        try
+        {
+            await calls.MoveLeaderAsync(EndpointOf(seen, move.From), move.ToId, stop);
+            memory.LeaderMoveFailures = 0;
+        }
+        catch (MemberCallException)
+        {
+            memory.LeaderMoveFailures++;
+            throw;
+        }
+    }
+
+    private static MemberEndpoint EndpointOf(Observation seen, string member) =>
+        seen.EndpointOf(member) ?? throw new MemberCallException($"The member {member} has no address.");
+
+    private Task CreatePodAsync(
+        ClusterLayout layout, Observation seen, ClusterAction.CreatePod create, CancellationToken stop)
+    {
+        bool isReady = seen.Observed.Record.Find(create.Member) is { Phase: MemberPhase.Ready };
+        bool isServing = isReady && create.Start != PodStart.Survive;
+        V1Pod pod = MemberPod.Build(layout, create.Member, create.Start, create.InitialCluster, isServing);
+        if (create.Start == PodStart.FormCluster && seen.Snapshot is { } source)
+            VolumePreparation.Restore(pod, layout, create.Member, source);
+        if (create.Start == PodStart.Survive && seen.Observed.Record.Recovery is { } recovery)
+            VolumePreparation.Keep(pod, recovery);
+        return CreateAsync(pod, stop);
+    }
+
+    /// <summary>Dry-runs the new pod before deleting the old one, so that a rejected pod does not leave the member
+    /// down. A quota error is ignored unless the new pod is larger, because deleting the old pod frees its share.
+    /// </summary>
+    private async Task RestartAsync(
+        ClusterLayout layout, Observation seen, ClusterAction.RestartPod restart, CancellationToken stop)
+    {
+        V1Pod trial = MemberPod.Build(layout, restart.Member, PodStart.Resume, "", isServing: true);
+        trial.Metadata.Name = null;
+        trial.Metadata.GenerateName = restart.Member + "-";
+        V1Pod? old = seen.Pods.FirstOrDefault(pod => pod.Uid() == restart.Uid);
+        try
+        {
+            var dryRun = new WriteOptions { DryRun = true, FieldManager = Names.FieldManager };
+            await client.CreateAsync(trial, dryRun, stop);
+        }
+        catch (KubernetesException full) when (
+            full.IsOverQuota && old is not null && !PodQuotaUsage.IsLarger(trial, old))
+        {
+        }
+
+        await client.DeleteAsync<V1Pod>(
+            restart.Member, layout.Namespace, Exactly(restart.Uid, restart.Version), stop);
+    }
+
+    private Task<V1Pod?> OpenAsync(ClusterLayout layout, ClusterAction.OpenToClients open, CancellationToken stop) =>
+        client.ModifyAsync<V1Pod>(
+            open.Member,
+            layout.Namespace,
+            pod =>
+            {
+                bool isToOpen = pod.Uid() == open.Uid && pod.GetLabel(Names.Serving) != "true";
+                if (isToOpen)
+                    pod.SetLabel(Names.Serving, "true");
+                return isToOpen;
+            },
+            stop);
+
+    private Task<V1PersistentVolumeClaim?> ChangeVolumeAsync(
+        ClusterLayout layout,
+        string member,
+        string uid,
+        Action<V1PersistentVolumeClaim> change,
+        CancellationToken stop) =>
+        client.ModifyAsync<V1PersistentVolumeClaim>(
+            ClusterLayout.VolumeNameOf(member),
+            layout.Namespace,
+            claim =>
+            {
+                if (claim.Uid() == uid)
+                    change(claim);
+                return claim.Uid() == uid;
+            },
+            stop);
+
+    /// <summary>Also records what a later KvCluster of this name needs to know to resume.</summary>
+    internal static void Retain(ClusterLayout layout, ClusterRecord record, V1PersistentVolumeClaim claim)
+    {
+        claim.SetLabel(Names.Retained, "true");
+        if (StatusRecord.ParseId(claim.GetAnnotation(Names.InitializedFor)) != record.ClusterId)
+            return;
+
+        IEnumerable<MemberRecord> voters = record.Members.Where(member => member.Phase == MemberPhase.Ready);
+        if (layout.Cluster.DeletionTimestamp() is null)
+            claim.SetAnnotation(Names.Removed, "true");
+        else if (voters.Any())
+            claim.SetAnnotation(Names.Voters, string.Join(',', voters.Select(member => member.Name)));
+    }
+
+    private static void Resume(ClusterLayout layout, V1PersistentVolumeClaim claim)
+    {
+        claim.Metadata.Labels?.Remove(Names.Retained);
+        claim.SetAnnotation(Names.Voters, null); // It would be outdated if the operator misses the next deletion.
+        claim.SetAnnotation(Names.Resumed, "true");
+        claim.SetAnnotation(Names.ClusterUid, layout.Uid);
+    }
+
+    private static void Fence(V1PersistentVolumeClaim claim, int recovery)
+    {
+        claim.SetLabel(Names.Retained, "true");
+        claim.SetAnnotation(Names.Fenced, recovery.ToString(CultureInfo.InvariantCulture));
+    }
+
+    private Task<V1KvCluster?> DropRequestAsync(ClusterLayout layout, string request, CancellationToken stop) =>
+        client.ModifyAsync<V1KvCluster>(
+            layout.Name,
+            layout.Namespace,
+            cluster =>
+            {
+                bool isSame = cluster.Uid() == layout.Uid && cluster.GetAnnotation(Names.Recover)?.Trim() == request;
+                if (isSame)
+                    cluster.SetAnnotation(Names.Recover, null);
+                return isSame;
+            },
+            stop);
+
+    /// <summary>Builds a claim at least as large as the other members' claims. It must hold the same data, and theirs
+    /// do not shrink if the spec's size is lowered.</summary>
+    private static V1PersistentVolumeClaim NewVolume(ClusterLayout layout, Observation seen, string member)
+    {
+        V1PersistentVolumeClaim claim = MemberVolume.Build(layout, member);
+        claim.SetAnnotation(Names.RequestedClass, layout.Spec.Storage.StorageClassName);
+        long most = seen.Observed.Volumes
+            .Where(volume => volume is { IsOurs: true, IsRetained: false } &&
+                volume.CapacityBytes >= volume.RequestedBytes)
+            .Select(volume => volume.RequestedBytes).DefaultIfEmpty().Max();
+        if (most > layout.VolumeBytes)
+            claim.Spec.Resources!.Requests!["storage"] = most.ToString(CultureInfo.InvariantCulture);
+        return claim;
+    }
+
+    private static void Grow(ClusterLayout layout, V1PersistentVolumeClaim claim)
+    {
+        claim.Spec.Resources ??= new V1VolumeResourceRequirements();
+        claim.Spec.Resources.Requests ??= new Dictionary<string, ResourceQuantity>();
+        claim.Spec.Resources.Requests["storage"] = layout.Spec.Storage.Size;
+    }
+
+    private async Task SetFinalizerAsync(ClusterLayout layout, bool isWanted, CancellationToken stop) =>
+        await client.ModifyAsync<V1KvCluster>(
+            layout.Name,
+            layout.Namespace,
+            cluster =>
+            {
+                if (cluster.Uid() != layout.Uid || cluster.HasFinalizer(Names.Finalizer) == isWanted)
+                    return false;
+                cluster.Metadata.Finalizers ??= [];
+                if (isWanted)
+                    cluster.Metadata.Finalizers.Add(Names.Finalizer);
+                else
+                    cluster.Metadata.Finalizers.Remove(Names.Finalizer);
+                return true;
+            },
+            stop);
+
+    /// <summary>Creates the object. If it already exists, the next reconcile examines it.</summary>
+    private async Task CreateAsync<TEntity>(TEntity entity, CancellationToken stop)
+        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+    {
+        try
+        {
+            await client.CreateAsync(entity, new WriteOptions { FieldManager = Names.FieldManager }, stop);
+        }
+        catch (KubernetesException there) when (there.IsAlreadyExists)
+        {
+        }
+    }
+
+    internal static V1DeleteOptions Exactly(string uid, string version) => new()
+    {
+        Preconditions = new V1Preconditions { Uid = uid, ResourceVersion = version },
+    };
+}

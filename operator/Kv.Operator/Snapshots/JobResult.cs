@@ -1,0 +1,95 @@
+using System.Text.Json;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Reconciling;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>The result reported by a snapshot Job's pods.</summary>
+/// <param name="Revision">Null if no pod has taken the snapshot; the size and hash are then null too.</param>
+/// <param name="Trouble">Why the Job is stuck or has failed; null if no problem is known.</param>
+public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool IsVerified, string? Trouble)
+{
+    private static readonly JsonSerializerOptions Form = new() { PropertyNameCaseInsensitive = true };
+
+    /// <summary>Whether our container exited with code 0. With a sidecar, the Job never completes.</summary>
+    public bool HasSucceeded { get; private init; }
+
+    public bool HasPods { get; private init; }
+
+    /// <summary>A pod in which our container has exited while a sidecar still runs.</summary>
+    public V1Pod? LingeringPod { get; private init; }
+
+    /// <param name="warnings">Warning events of the namespace.</param>
+    public static JobResult Of(IEnumerable<V1Pod> pods, V1Job job, IEnumerable<Corev1Event> warnings)
+    {
+        V1Pod[] own = [.. pods.Where(pod => pod.IsOwnedBy(job)).OrderBy(pod => pod.CreationTimestamp())];
+        V1Pod? succeeded = own.FirstOrDefault(pod => StateOf(pod)?.Terminated is { ExitCode: 0 });
+        Message? result = succeeded is null ? null : Read(StateOf(succeeded)!.Terminated!.Message);
+        string? trouble = own.Length == 0
+            ? LastWarning(warnings, job.Uid(), "its pod cannot be created")
+            : own.Select(pod => TroubleOf(pod) ?? WarningOf(pod, warnings)).LastOrDefault(each => each is not null);
+        return new JobResult(result?.Revision, result?.Size, result?.Sha256, result?.Verified == true, trouble)
+        {
+            HasSucceeded = succeeded is not null,
+            HasPods = own.Length > 0,
+            LingeringPod = own.FirstOrDefault(IsLingering),
+        };
+    }
+
+    private static V1ContainerState? StateOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == SnapshotJob.Container)?.State;
+
+    private static bool IsLingering(V1Pod pod) =>
+        pod.DeletionTimestamp() is null && StateOf(pod)?.Terminated is not null &&
+        pod.Status.ContainerStatuses!.Any(each => each.State?.Terminated is null);
+
+    /// <summary>Only events report a volume that cannot be attached or mounted.</summary>
+    private static string? WarningOf(V1Pod pod, IEnumerable<Corev1Event> warnings) =>
+        StateOf(pod) is null or { Waiting: not null } ? LastWarning(warnings, pod.Uid(), "its pod cannot start") : null;
+
+    private static string? LastWarning(IEnumerable<Corev1Event> warnings, string uid, string effect) =>
+        warnings.Where(each => each.InvolvedObject.Uid == uid)
+            .Where(each => each.Reason is not ("FailedScheduling" or "BackoffLimitExceeded" or "DeadlineExceeded"))
+            .MaxBy(each => each.LastTimestamp ?? each.EventTime) is { } last
+            ? $"{effect} ({last.Reason}): {last.Message}"
+            : null;
+
+    private static string? TroubleOf(V1Pod pod)
+    {
+        V1ContainerState? state = StateOf(pod);
+        if (pod.Status is { Phase: "Failed", Message.Length: > 0 })
+            return $"its pod was stopped ({pod.Status.Reason}): {pod.Status.Message}";
+        if (state?.Terminated?.Reason == "OOMKilled")
+            return "its container ran out of memory (OOMKilled). Raise the memory limit in the snapshot's resources";
+        if (Read(state?.Terminated?.Message)?.Error is { } error)
+            return error;
+        if (state?.Terminated is { ExitCode: not 0 } ended)
+        {
+            return ContainerError.Of(ended.Message) is { Length: > 0 } text
+                ? text
+                : $"its container exited with code {ended.ExitCode} ({ended.Reason})";
+        }
+
+        if (state?.Waiting is { Reason: not (null or "ContainerCreating" or "PodInitializing") } waiting)
+            return $"its pod cannot start ({waiting.Reason}): {waiting.Message}".TrimEnd(':', ' ');
+        return pod.Status.Conditions?
+            .FirstOrDefault(each => each is { Type: "PodScheduled", Status: "False" }) is { } unscheduled
+            ? $"its pod cannot be scheduled: {unscheduled.Message}"
+            : null;
+    }
+
+    private static Message? Read(string? text)
+    {
+        try
+        {
+            return string.IsNullOrEmpty(text) ? null : JsonSerializer.Deserialize<Message>(text, Form);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private sealed record Message(long? Revision, long? Size, string? Sha256, bool? Verified, string? Error);
+}

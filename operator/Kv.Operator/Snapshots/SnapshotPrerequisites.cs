@@ -1,0 +1,100 @@
+using System.Text.RegularExpressions;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>Checks a snapshot's prerequisites and explains how to fix a missing one. Every such problem may be
+/// temporary.</summary>
+public sealed class SnapshotPrerequisites(IKubernetesClient client)
+{
+    /// <returns>Null if all prerequisites are met.</returns>
+    public async Task<(string Reason, string Message)?> FindAsync(
+        V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken stop)
+    {
+        if (ProblemOf(snapshot.Spec) is { } problem)
+            return ("InvalidSpec", problem);
+        if (cluster is null)
+            return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} does not exist in this namespace.");
+        if (cluster.DeletionTimestamp() is not null)
+            return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} is being deleted.");
+        if (await FindForbiddenAsync(snapshot, cluster, stop) is { } forbidden)
+            return ("DestinationNotAllowed", forbidden);
+        bool hasFormed = cluster.Status?.ClusterId is not null && SnapshotJob.ReadyMembers(cluster).Count > 0;
+        if (!hasFormed)
+            return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} has no ready member yet.");
+
+        if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
+            await MissingAsync(snapshot, tls, _ => ["ca.crt", "tls.crt", "tls.key"], stop) is { } noTls)
+        {
+            return noTls;
+        }
+
+        return await FindAtDestinationAsync(snapshot, stop);
+    }
+
+    /// <summary>Checks only the destination, which is all that a deletion needs.</summary>
+    public async Task<(string Reason, string Message)?> FindAtDestinationAsync(
+        V1KvSnapshot snapshot, CancellationToken stop)
+    {
+        var site = SnapshotStorage.Of(snapshot);
+        if (site.Claim is { } claim)
+        {
+            V1PersistentVolumeClaim? found =
+                await client.GetAsync<V1PersistentVolumeClaim>(claim, snapshot.Namespace(), stop);
+            return found is null || found.DeletionTimestamp() is not null
+                ? ("ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
+                : null;
+        }
+
+        return site.Secret is { } secret
+            ? await MissingAsync(snapshot, secret, S3Access.RequiredKeys, stop)
+            : null;
+    }
+
+    /// <summary>Repeats the schema's validation, because an older API server may not enforce all of its rules.
+    /// </summary>
+    private static string? ProblemOf(KvSnapshotSpec spec)
+    {
+        SnapshotDestination destination = spec.Destination;
+        if (destination.PersistentVolumeClaim is null == destination.S3 is null)
+            return "Set exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3.";
+        if (Regex.IsMatch(AllowedDestinations.FolderOf(destination), Patterns.MisleadingPath))
+            return $"The path or prefix in spec.destination {Patterns.MisleadingPathText}.";
+        return spec.Deadline is not null && DurationText.Parse(spec.Deadline) is null
+            ? $"spec.deadline is '{spec.Deadline}', but must be a duration such as 90m or 2h."
+            : null;
+    }
+
+    private async Task<string?> FindForbiddenAsync(V1KvSnapshot snapshot, V1KvCluster cluster, CancellationToken stop)
+    {
+        SnapshotDestination destination = snapshot.Spec.Destination;
+        if (!AllowedDestinations.Contain(cluster.Spec, destination))
+        {
+            return $"The KvCluster {cluster.Name()} does not allow snapshots to " +
+                $"{AllowedDestinations.Describe(destination)}. Add it to spec.allowedSnapshotDestinations.";
+        }
+
+        if (destination.PersistentVolumeClaim?.ClaimName is not { } name)
+            return null;
+        V1PersistentVolumeClaim? claim =
+            await client.GetAsync<V1PersistentVolumeClaim>(name, snapshot.Namespace(), stop);
+        return claim?.GetLabel(Names.Member) is { } member
+            ? $"The claim {name} is the data volume of the member {member}. Use a separate claim for snapshots."
+            : null;
+    }
+
+    private async Task<(string Reason, string Message)?> MissingAsync(
+        V1KvSnapshot snapshot, string name, Func<V1Secret, IReadOnlyList<string>> keysOf, CancellationToken stop)
+    {
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, snapshot.Namespace(), stop);
+        if (secret is null)
+            return ("SecretMissing", $"The Secret {name} does not exist in this namespace.");
+        string[] missing = [.. keysOf(secret).Where(key => secret.Data?.ContainsKey(key) != true)];
+        return missing.Length == 0
+            ? null
+            : ("SecretIncomplete", $"The Secret {name} is missing {string.Join(", ", missing)}.");
+    }
+}

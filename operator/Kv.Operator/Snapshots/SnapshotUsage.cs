@@ -1,0 +1,30 @@
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>Detects whether a cluster needs a snapshot for a pending bootstrap or recovery. Such a snapshot must not be
+/// deleted.</summary>
+internal static class SnapshotUsage
+{
+    public static bool IsReadBy(V1KvCluster cluster, V1KvSnapshot snapshot)
+    {
+        string name = snapshot.Name();
+        bool isRecovered = cluster.Status?.Recovery?.Snapshot == name ||
+            RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover), cluster.Uid())?.Snapshot == name;
+        bool isToForm = cluster.Status?.ClusterId is null && cluster.DeletionTimestamp() is null;
+        SnapshotSource? source = isToForm ? cluster.Spec.Bootstrap?.FromSnapshot : null;
+        return isRecovered || source?.Name == name || IsAt(source?.Location, snapshot);
+    }
+
+    /// <summary>Whether an explicit location refers to this KvSnapshot's file.</summary>
+    private static bool IsAt(SnapshotLocation? location, V1KvSnapshot snapshot) => location switch
+    {
+        { PersistentVolumeClaim: { } file } =>
+            file.ClaimName == snapshot.Spec.Destination.PersistentVolumeClaim?.ClaimName &&
+            file.Path == snapshot.Status?.Location,
+        { S3: { } stored } => $"s3://{stored.Bucket}/{stored.Key}" == snapshot.Status?.Location,
+        _ => false,
+    };
+}

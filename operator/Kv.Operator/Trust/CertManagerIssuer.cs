@@ -1,0 +1,82 @@
+using System.Net;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+using Kv.Operator.Reconciling;
+
+namespace Kv.Operator.Trust;
+
+/// <summary>Requests certificates from cert-manager. The operator writes Certificate objects and reads the resulting
+/// Secrets like user-provided ones. cert-manager handles renewal.</summary>
+internal sealed class CertManagerIssuer(IKubernetesClient client)
+{
+    private static readonly string[] Usages = ["digital signature", "server auth", "client auth"];
+
+    /// <summary>Creates or updates a Certificate.</summary>
+    /// <param name="secret">The name of both the Secret and the Certificate.</param>
+    /// <exception cref="ObstacleException">cert-manager is not installed, or a Certificate with that name has another
+    /// owner.</exception>
+    public async Task AskAsync(
+        ClusterLayout layout,
+        string secret,
+        string subject,
+        IReadOnlyList<string> names,
+        IssuerReference issuer,
+        CancellationToken stop)
+    {
+        V1Certificate? there = await client.GetAsync<V1Certificate>(secret, layout.Namespace, stop);
+        if (there is not null && there.GetAnnotation(Names.ClusterUid) != layout.Uid)
+        {
+            throw new ObstacleException(
+                Obstacle.ForeignObject,
+                $"The Certificate {secret} already exists and does not belong to this cluster. " +
+                "Delete it, or give the KvCluster another name.");
+        }
+
+        try
+        {
+            await client.ApplyAsync(Build(layout, secret, subject, names, issuer), Names.FieldManager, stop);
+        }
+        catch (KubernetesException unknown) when (unknown.IsNotFound)
+        {
+            throw new ObstacleException(
+                Obstacle.CertManagerMissing,
+                "The Certificate CRD is not installed. Install cert-manager, or choose another issuer in spec.tls.");
+        }
+    }
+
+    /// <summary>cert-manager's explanation of why the Secret does not exist yet.</summary>
+    public async Task<string> WhyNotAsync(ClusterLayout layout, string secret, CancellationToken stop)
+    {
+        V1Certificate? asked = await client.GetAsync<V1Certificate>(secret, layout.Namespace, stop);
+        string? said = asked?.Status.Conditions?.FirstOrDefault(
+            each => each is { Type: "Ready", Status: "False" })?.Message;
+        return string.IsNullOrEmpty(said) ? "" : $" ({said.TrimEnd('.')})";
+    }
+
+    private static V1Certificate Build(
+        ClusterLayout layout,
+        string secret,
+        string subject,
+        IReadOnlyList<string> names,
+        IssuerReference issuer)
+    {
+        string[] addresses = [.. names.Where(name => IPAddress.TryParse(name, out _))];
+        return new V1Certificate
+        {
+            Metadata = layout.OwnedMetadata(secret),
+            Spec = new CertificateSpec
+            {
+                SecretName = secret,
+                CommonName = subject,
+                DnsNames = names.Count > addresses.Length ? [.. names.Except(addresses)] : null,
+                IpAddresses = addresses.Length > 0 ? addresses : null,
+                Usages = Usages,
+                Duration = $"{AuthorityPlan.LeafLife.TotalHours:0}h0m0s",
+                PrivateKey = new CertificatePrivateKey { Algorithm = "ECDSA", Size = 256, RotationPolicy = "Always" },
+                IssuerRef = issuer,
+            },
+        };
+    }
+}

@@ -1,0 +1,385 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Members;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+using Kv.Operator.Reconciling;
+
+namespace Kv.Operator.Trust;
+
+/// <summary>Maintains the certificate Secrets: a CA that only the operator reads, and leaf certificates that pods
+/// mount. Members reload changed certificates without a restart. Secrets provided by users are never modified.
+/// </summary>
+public sealed class CertificateManager(IKubernetesClient client, TimeProvider clock) : ICertificateManager
+{
+    private const string CertificateKey = "tls.crt";
+    private const string PrivateKey = "tls.key";
+    private const string AuthorityKey = "ca.crt";
+    private const string StepKey = "step-at";
+
+    /// <summary>How long validated Secrets are cached while the cluster is changing.</summary>
+    private static readonly TimeSpan RecheckAfter = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long validated Secrets are cached for a stable cluster. This is long because there may be many
+    /// clusters, each with several Secrets. If a deleted or replaced Secret breaks pod starts or the operator's calls,
+    /// the cluster no longer counts as stable.</summary>
+    private static readonly TimeSpan RecheckAtRestAfter = TimeSpan.FromMinutes(10);
+
+    private readonly CertManagerIssuer _certManager = new(client);
+    private readonly ConcurrentDictionary<string, Checked> _checked = new();
+
+    /// <summary>The delay between the steps of a CA rotation.</summary>
+    public TimeSpan Settling { get; init; } = AuthorityPlan.DefaultSettling;
+
+    // Recheck often enough that a rotation step is late by at most half its delay.
+    private TimeSpan Recheck => Settling / 2 < RecheckAfter ? Settling / 2 : RecheckAfter;
+
+    public async Task<ClusterCertificates> PrepareAsync(ClusterLayout layout, bool mayChange, CancellationToken stop)
+    {
+        TlsSpec? tls = layout.Spec.Tls;
+        if (tls is null)
+            return ClusterCertificates.None;
+
+        // A new generation or rotation annotation may require new certificates, so it invalidates the cache.
+        string asked = $"{layout.Cluster.Generation()} {layout.Cluster.GetAnnotation(Names.RotateAuthority)}";
+        bool isResting = layout.Cluster.Status?.Phase == "Running";
+        if (_checked.TryGetValue(layout.Uid, out Checked? known) && known.Asked == asked &&
+            clock.GetElapsedTime(known.At) < (isResting && known.IsSteady ? RecheckAtRestAfter : Recheck))
+        {
+            return known.Certificates;
+        }
+
+        (ClusterCertificates kept, bool isSteady) = await KeepAsync(layout, tls, mayChange, stop);
+        foreach ((string uid, Checked old) in _checked)
+        {
+            if (clock.GetElapsedTime(old.At) > RecheckAtRestAfter)
+                _checked.TryRemove(uid, out _);
+        }
+
+        // The Service of a new cluster is created right after its first certificates.
+        if (mayChange && layout.Cluster.Status?.Phase is not null)
+            _checked[layout.Uid] = new Checked(asked, clock.GetTimestamp(), kept, isSteady);
+        return kept;
+    }
+
+    /// <returns>The certificates, and whether the CA and the addresses are expected to stay unchanged.</returns>
+    private async Task<(ClusterCertificates Kept, bool IsSteady)> KeepAsync(
+        ClusterLayout layout, TlsSpec tls, bool mayChange, CancellationToken stop)
+    {
+        bool isOurs = tls.Client is { Issuer: CertificateIssuer.Operator } ||
+            tls.Peer is { Issuer: CertificateIssuer.Operator };
+        AuthorityState? authority = isOurs ? await AuthorityAsync(layout, mayChange, stop) : null;
+        if (mayChange)
+            await AskCertManagerAsync(layout, tls, stop);
+        V1Secret? peer = tls.Peer switch
+        {
+            null => null,
+            { Issuer: CertificateIssuer.CertManager } => await ManagedAsync(layout, layout.PeerTlsSecret, stop),
+            _ => await LeafAsync(
+                layout, layout.PeerTlsSecret, $"{layout.Name} peer", layout.ServerNames(),
+                tls.Peer.Issuer == CertificateIssuer.Operator ? authority : null, mayChange, stop),
+        };
+        ServiceAddresses addresses = await ServiceAddresses.ReadAsync(client, layout, stop);
+        (V1Secret? member, V1Secret? user) = await ForClientsAsync(layout, addresses, authority, mayChange, stop);
+        if (mayChange)
+        {
+            await IssueForUsersAsync(layout, authority, stop);
+            await GeneratedLogins.CreateAsync(client, layout, stop);
+        }
+
+        V1Secret? own = await ReadOperatorUserAsync(layout, isRequired: mayChange, stop);
+        DateTimeOffset? end = new[] { peer, member, user, own }.Select(EndOf).Min();
+        return (
+            new ClusterCertificates(TrustOf(own ?? member), end) { Rotation = authority?.Describe() ?? "" },
+            authority is null or { IsSteady: true } && addresses.AreFinal);
+    }
+
+    /// <summary>Returns the Secrets with the members' server certificate and, if the operator issues one, the client
+    /// certificate.</summary>
+    private async Task<(V1Secret? Member, V1Secret? User)> ForClientsAsync(
+        ClusterLayout layout,
+        ServiceAddresses addresses,
+        AuthorityState? authority,
+        bool mayChange,
+        CancellationToken stop)
+    {
+        if (layout.Spec.Tls is not { Client: not null } tls)
+            return (null, null);
+        if (tls.Client.Issuer == CertificateIssuer.CertManager)
+            return (await ManagedAsync(layout, layout.ClientTlsSecret, stop), null);
+        AuthorityState? issuer = tls.Client.Issuer == CertificateIssuer.Operator ? authority : null;
+        V1Secret? user = issuer is null
+            ? null
+            : await LeafAsync(layout, layout.UserTlsSecret, $"{layout.Name} user", [], issuer, mayChange, stop);
+        V1Secret? member = await LeafAsync(
+            layout, layout.ClientTlsSecret, $"{layout.Name} member",
+            [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? [], .. addresses.All], issuer, mayChange, stop);
+        return (member, user);
+    }
+
+    private async Task IssueForUsersAsync(ClusterLayout layout, AuthorityState? authority, CancellationToken stop)
+    {
+        foreach (string user in layout.Users)
+        {
+            if (layout.Spec.Tls!.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } issuer })
+                await _certManager.AskAsync(layout, layout.TlsSecretOf(user), user, [], issuer, stop);
+            else if (layout.Spec.Tls.Client is { Issuer: CertificateIssuer.Operator })
+                await LeafAsync(layout, layout.TlsSecretOf(user), user, [], authority, mayChange: true, stop);
+        }
+    }
+
+    /// <param name="isRequired">If false, a missing Secret is not an error, so that the operator can keep observing
+    /// a running cluster with the server certificate.</param>
+    private async Task<V1Secret?> ReadOperatorUserAsync(ClusterLayout layout, bool isRequired, CancellationToken stop)
+    {
+        if (layout.Spec.Tls?.Client is not { OperatorUser: { } user } tls)
+            return null;
+        string name = layout.TlsSecretOf(user);
+        if (isRequired && tls.Issuer == CertificateIssuer.CertManager)
+            return await ManagedAsync(layout, name, stop);
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+        return isRequired ? RequireKeys(secret, name) : secret;
+    }
+
+    /// <exception cref="ObstacleException">The Secret's contents are unusable for TLS.</exception>
+    private static DateTimeOffset? EndOf(V1Secret? leaf)
+    {
+        if (leaf is null)
+            return null;
+
+        // Without these checks, a bad Secret would show up only as unresponsive members.
+        var certificate = new IssuedCertificate(Text(leaf, CertificateKey), Text(leaf, PrivateKey));
+        string? empty =
+            new[] { CertificateKey, AuthorityKey }.FirstOrDefault(key => !HasCertificate(leaf, key));
+        string? fault = empty is not null
+            ? $"{empty} in the Secret {leaf.Name()} is not a valid certificate."
+            : certificate.IsPair
+                ? null
+                : $"{PrivateKey} in the Secret {leaf.Name()} does not match {CertificateKey}.";
+        return fault is null ? certificate.NotAfter : throw new ObstacleException(Obstacle.ForeignObject, fault);
+    }
+
+    private static bool HasCertificate(V1Secret leaf, string key)
+    {
+        var certificates = new X509Certificate2Collection();
+        try
+        {
+            certificates.ImportFromPem(Text(leaf, key));
+        }
+        catch (CryptographicException)
+        {
+            return false;
+        }
+
+        foreach (X509Certificate2 each in certificates)
+            each.Dispose();
+        return certificates.Count > 0;
+    }
+
+    private static TlsCredentials? TrustOf(V1Secret? leaf) => leaf is null
+        ? null
+        : new TlsCredentials(Text(leaf, AuthorityKey), Text(leaf, CertificateKey), Text(leaf, PrivateKey));
+
+    private async Task AskCertManagerAsync(ClusterLayout layout, TlsSpec tls, CancellationToken stop)
+    {
+        if (tls.Peer is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } ofPeers })
+        {
+            await _certManager.AskAsync(
+                layout, layout.PeerTlsSecret, $"{layout.Name} peer", layout.ServerNames(), ofPeers, stop);
+        }
+
+        if (tls.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } ofClients })
+        {
+            IReadOnlyList<string> names = [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? []];
+            await _certManager.AskAsync(
+                layout, layout.ClientTlsSecret, $"{layout.Name} member", names, ofClients, stop);
+            await _certManager.AskAsync(layout, layout.UserTlsSecret, $"{layout.Name} user", [], ofClients, stop);
+        }
+    }
+
+    /// <summary>The Secret that cert-manager makes.</summary>
+    private async Task<V1Secret> ManagedAsync(ClusterLayout layout, string name, CancellationToken stop) =>
+        await client.GetAsync<V1Secret>(name, layout.Namespace, stop) is { } secret
+            ? RequireKeys(secret, name)
+            : throw new CertificatePendingException(
+                $"cert-manager to issue {name}{await _certManager.WhyNotAsync(layout, name, stop)}");
+
+    private async Task<AuthorityState?> AuthorityAsync(ClusterLayout layout, bool mayChange, CancellationToken stop)
+    {
+        V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, stop);
+        RefuseForeign(secret, layout);
+        if (!mayChange)
+            return secret is null ? null : Read(secret);
+
+        IssuedCertificate Make() => IssuedCertificate.MakeAuthority(
+            $"{layout.Namespace}/{layout.Name} {Serial()}", clock.GetUtcNow(), AuthorityPlan.AuthorityLife);
+        // An annotation value that has not been handled yet requests a CA rotation.
+        string asked = layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "";
+        if (secret is null)
+        {
+            var first = new AuthorityState(Make()) { StepAt = clock.GetUtcNow() };
+            await client.CreateAsync(Write(layout, first, asked), stop);
+            return first;
+        }
+
+        string done = secret.GetAnnotation(Names.RotateAuthority) ?? "";
+        AuthorityState state = Read(secret);
+        bool isKnown = state.IsSteady || await IsKnownAsync(layout, state, stop);
+        AuthorityState next = AuthorityPlan.Step(state, isKnown, asked != done, clock.GetUtcNow(), Settling, Make);
+        if (next == state)
+            return state;
+
+        bool isBegun = state.Next is null && next.Next is not null;
+        V1Secret changed = Write(layout, next, isBegun ? asked : done);
+        changed.Metadata.ResourceVersion = secret.ResourceVersion();
+        await client.UpdateAsync(changed, stop);
+        return next;
+    }
+
+    /// <summary>Whether all Secrets issued by the CA match its state. Secrets are written atomically, so comparing
+    /// their CA bundle is enough.</summary>
+    private async Task<bool> IsKnownAsync(ClusterLayout layout, AuthorityState state, CancellationToken stop)
+    {
+        string[] names =
+        [
+            .. layout.Spec.Tls?.Peer is { Issuer: CertificateIssuer.Operator }
+                ? [layout.PeerTlsSecret]
+                : Array.Empty<string>(),
+            .. layout.Spec.Tls?.Client is { Issuer: CertificateIssuer.Operator }
+                ? [layout.ClientTlsSecret, layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf)]
+                : Array.Empty<string>(),
+        ];
+        foreach (string name in names)
+        {
+            V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+            if (leaf is null || Text(leaf, AuthorityKey) != state.Bundle())
+                return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Returns a leaf certificate's Secret, issuing it if the operator is the issuer; null if it does not
+    /// exist yet.</summary>
+    private async Task<V1Secret?> LeafAsync(
+        ClusterLayout layout,
+        string name,
+        string subject,
+        IReadOnlyList<string> names,
+        AuthorityState? authority,
+        bool mayChange,
+        CancellationToken stop)
+    {
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+        if (authority is null)
+            return RequireKeys(secret, name);
+        RefuseForeign(secret, layout);
+        if (!mayChange || (secret is not null && IsGood(secret, names, authority)))
+            return secret;
+
+        IssuedCertificate leaf = authority.Current.Issue(
+            subject, names, clock.GetUtcNow(), AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
+        bool isOnlyBundleNew = secret is not null && IsLeafGood(secret, names, authority);
+        if (isOnlyBundleNew)
+            leaf = new IssuedCertificate(Text(secret!, CertificateKey), Text(secret!, PrivateKey));
+        V1Secret wanted = Secret(layout, name, new Dictionary<string, string>
+        {
+            [CertificateKey] = leaf.Certificate,
+            [PrivateKey] = leaf.Key,
+            [AuthorityKey] = authority.Bundle(),
+        });
+        wanted.Metadata.ResourceVersion = secret?.ResourceVersion();
+        return secret is null ? await client.CreateAsync(wanted, stop) : await client.UpdateAsync(wanted, stop);
+    }
+
+    private bool IsGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority) =>
+        Text(secret, AuthorityKey) == authority.Bundle() && IsLeafGood(secret, names, authority);
+
+    private bool IsLeafGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority)
+    {
+        var leaf = new IssuedCertificate(Text(secret, CertificateKey), Text(secret, PrivateKey));
+        return leaf.IsPair && !AuthorityPlan.IsDue(leaf, clock.GetUtcNow()) &&
+            leaf.IsBy(authority.Current, names);
+    }
+
+    private static V1Secret RequireKeys(V1Secret? secret, string name)
+    {
+        if (secret is null)
+            throw new ObstacleException(Obstacle.ForeignObject, $"The Secret {name} does not exist.");
+        string[] keys = [CertificateKey, PrivateKey, AuthorityKey];
+        string[] missing = [.. keys.Where(key => Text(secret, key).Length == 0)];
+        return missing.Length == 0
+            ? secret
+            : throw new ObstacleException(
+                Obstacle.ForeignObject, $"The Secret {name} is missing {string.Join(" and ", missing)}.");
+    }
+
+    private static void RefuseForeign(V1Secret? secret, ClusterLayout layout)
+    {
+        if (secret is not null && secret.GetAnnotation(Names.ClusterUid) != layout.Uid)
+        {
+            throw new ObstacleException(
+                Obstacle.ForeignObject,
+                $"The Secret {secret.Name()} already exists and does not belong to this cluster. " +
+                "Delete it, or give the KvCluster another name.");
+        }
+    }
+
+    private static AuthorityState Read(V1Secret secret)
+    {
+        IssuedCertificate? Part(string prefix) => Text(secret, prefix + CertificateKey) is { Length: > 0 } certificate
+            ? new IssuedCertificate(certificate, Text(secret, prefix + PrivateKey))
+            : null;
+        const DateTimeStyles Utc = DateTimeStyles.AssumeUniversal;
+        _ = DateTimeOffset.TryParse(
+            Text(secret, StepKey), CultureInfo.InvariantCulture, Utc, out DateTimeOffset step);
+        return new AuthorityState(
+            Part("") ?? throw new ObstacleException(
+                Obstacle.ForeignObject, $"The Secret {secret.Name()} is missing {CertificateKey}."))
+        {
+            Next = Part("next-"),
+            Previous = Part("previous-"),
+            StepAt = step,
+        };
+    }
+
+    private static V1Secret Write(ClusterLayout layout, AuthorityState state, string asked)
+    {
+        var texts = new Dictionary<string, string>
+        {
+            [StepKey] = state.StepAt.ToString("O", CultureInfo.InvariantCulture),
+        };
+        foreach ((string prefix, IssuedCertificate? part) in
+            new[] { ("", state.Current), ("next-", state.Next), ("previous-", state.Previous) })
+        {
+            if (part is null)
+                continue;
+            texts[prefix + CertificateKey] = part.Certificate;
+            texts[prefix + PrivateKey] = part.Key;
+        }
+
+        V1Secret secret = Secret(layout, layout.AuthoritySecret, texts);
+        secret.SetAnnotation(Names.RotateAuthority, asked);
+        return secret;
+    }
+
+    private static V1Secret Secret(ClusterLayout layout, string name, Dictionary<string, string> texts) => new()
+    {
+        Metadata = layout.OwnedMetadata(name),
+        Type = "Opaque",
+        Data = texts.ToDictionary(text => text.Key, text => Encoding.UTF8.GetBytes(text.Value)),
+    };
+
+    private static string Text(V1Secret secret, string key) =>
+        secret.Data is { } data && data.TryGetValue(key, out byte[]? bytes) ? Encoding.UTF8.GetString(bytes) : "";
+
+    private sealed record Checked(string Asked, long At, ClusterCertificates Certificates, bool IsSteady);
+
+    private static string Serial() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(4));
+}

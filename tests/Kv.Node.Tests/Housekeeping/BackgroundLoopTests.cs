@@ -1,0 +1,23 @@
+using Kv.Server.Housekeeping;
+
+namespace Kv.Node.Tests.Housekeeping;
+
+public sealed class BackgroundLoopTests
+{
+    [Fact]
+    public async Task A_failed_loop_is_reported_while_the_others_keep_running()
+    {
+        var other = new TaskCompletionSource();
+        var told = new TaskCompletionSource<string>();
+        Task all = BackgroundLoops.RunAsync(
+            (_, fault) => told.SetResult(fault.Message),
+            other.Task,
+            Task.FromException(new InvalidOperationException("it is wrong")));
+
+        Assert.Equal("it is wrong", await told.Task.WaitAsync(TimeSpan.FromSeconds(10)));
+        Assert.False(all.IsCompleted);
+
+        other.SetResult();
+        await all;
+    }
+}

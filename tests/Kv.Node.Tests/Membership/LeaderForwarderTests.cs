@@ -1,0 +1,73 @@
+using Grpc.Core;
+using Kv.Node.Tests.Apply;
+using Kv.Node.Tests.Calls;
+using Kv.Node.Tests.Replication;
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Server.Membership;
+using Kv.Store;
+
+namespace Kv.Node.Tests.Membership;
+
+/// <summary>Tests that requests to the leader are retried until they get a response.</summary>
+public sealed class LeaderForwarderTests : IDisposable
+{
+    private static readonly ClusterMember Leader = MemberSetup.Member(ApplyHarness.MemberId);
+
+    private readonly ReplicaView _view = new();
+
+    private readonly ApplyHarness _world = new();
+
+    public static TheoryData<Exception> Faults =>
+        [new HttpRequestException("refused"), new TaskCanceledException("not connected in time")];
+
+    public LeaderForwarderTests()
+    {
+        byte[] leader = MemberJson.Encode(Leader);
+        Assert.Equal(KvError.None, _world.Store.Members.Apply(MemberChange.AddVoter, Leader.Id, leader));
+        _view.OnSoftState(new SoftState(new NodeId(Leader.Id), RaftRole.Follower), term: 1, leaderChanged: true);
+    }
+
+    [Theory]
+    [MemberData(nameof(Faults))]
+    public async Task A_failed_call_to_the_leader_is_retried(Exception fault)
+    {
+        int asked = 0;
+        string answer = await Calls(Eventually.Deadline).AskAsync<string>(
+            () => throw new InvalidOperationException("It does not lead."),
+            (url, _) => asked++ == 0 ? throw fault : Task.FromResult<string?>(url.ToString()),
+            CancellationToken.None);
+        Assert.Equal(2, asked);
+        Assert.Equal(new Uri(Leader.PeerUrls[0]).ToString(), answer);
+    }
+
+    /// <summary>The old leader may be paused, so its host accepts the request but no response ever comes.</summary>
+    [Fact]
+    public async Task A_leader_change_ends_the_wait_for_the_former_leader()
+    {
+        Task<string> answer = Calls(Eventually.Deadline).AskAsync<string>(
+            () => Task.FromResult<string?>("here"),
+            (_, given) => new TaskCompletionSource<string?>().Task.WaitAsync(given),
+            CancellationToken.None);
+        Assert.False(answer.IsCompleted);
+
+        _view.OnSoftState(new SoftState(new NodeId(Leader.Id + 1), RaftRole.Leader), term: 2, leaderChanged: true);
+        Assert.Equal("here", await answer.WaitAsync(Eventually.Deadline / 2));
+    }
+
+    [Fact]
+    public async Task A_call_to_the_leader_times_out()
+    {
+        RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => Calls(TimeSpan.FromMilliseconds(10))
+            .AskAsync<string>(
+                () => throw new InvalidOperationException("It does not lead."),
+                (_, limit) => new TaskCompletionSource<string?>().Task.WaitAsync(limit),
+                CancellationToken.None));
+        Assert.Equal("etcdserver: request timed out", thrown.Status.Detail);
+    }
+
+    public void Dispose() => _world.Dispose();
+
+    private LeaderForwarder Calls(TimeSpan patience) =>
+        new(_view, _world.Store.Members, peers: null!, TimeProvider.System, patience);
+}

@@ -1,0 +1,237 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using Etcdserverpb;
+using Kv.Node.Tests.Cli;
+using Kv.Server.Cli;
+using Kv.Storage;
+using Kv.Store;
+using Kv.Testing;
+
+namespace Kv.Node.Tests.Snapshots;
+
+/// <summary>Tests <c>snapshot take</c> with a snapshot made by real etcd.</summary>
+public sealed class SnapshotTakerTests : IAsyncLifetime
+{
+    private const string Name = "3.5.30-snapshot.db";
+
+    private readonly TempDirectory _made = Fixture.Decompress(Name);
+    private readonly TempDirectory _folder = new();
+    private SnapshotServer _member = null!;
+    private SnapshotServer _other = null!;
+
+    private string Target => _folder["kept/one.db"];
+
+    [Fact]
+    public void A_snapshot_is_verified_and_stored()
+    {
+        (int exit, string output, string error) = Take("me");
+
+        Assert.Equal((0, ""), (exit, error));
+        JsonElement answer = JsonDocument.Parse(output).RootElement;
+        byte[] kept = File.ReadAllBytes(Target);
+        Assert.Equal(_member.File, kept);
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, new FileInfo(Target).UnixFileMode);
+        Assert.True(answer.GetProperty("verified").GetBoolean());
+        Assert.Equal(kept.Length, answer.GetProperty("size").GetInt64());
+        Assert.Equal(Convert.ToHexStringLower(SHA256.HashData(kept)), answer.GetProperty("sha256").GetString());
+        Assert.Equal(_member.HashAnswer!.HashRevision, answer.GetProperty("revision").GetInt64());
+        Assert.Equal(output.Trim(), File.ReadAllText(_folder["message"]));
+        Assert.Equal(["kept", "message"], Directory.EnumerateFileSystemEntries(_folder.Path)
+            .Select(each => Path.GetFileName(each)).Order());
+    }
+
+    [Fact]
+    public void A_retry_reuses_the_stored_snapshot_and_another_owner_is_rejected()
+    {
+        string first = Take("me").Output;
+        Assert.Equal(1, _member.SnapshotCount + _other.SnapshotCount);
+
+        (int exit, string output, _) = Take("me");
+        Assert.Equal(0, exit);
+        Assert.Equal(1, _member.SnapshotCount + _other.SnapshotCount);
+        Assert.Equal(
+            JsonDocument.Parse(first).RootElement.GetProperty("sha256").GetString(),
+            JsonDocument.Parse(output).RootElement.GetProperty("sha256").GetString());
+
+        (exit, _, string error) = Take("somebody-else");
+        Assert.Equal(1, exit);
+        Assert.Contains("belongs to me", error, StringComparison.Ordinal);
+
+        Delete("somebody-else"); // another owner deletes nothing
+        Assert.Equal(_member.File, File.ReadAllBytes(Target));
+    }
+
+    [Fact]
+    public void A_file_that_reads_back_differently_is_not_verified()
+    {
+        Take("me");
+        byte[] stored = File.ReadAllBytes(Target);
+        stored[stored.Length / 2] ^= 1;
+        File.WriteAllBytes(Target, stored);
+
+        (int exit, _, string error) = Take("me");
+
+        Assert.Equal(1, exit);
+        Assert.Contains("one.db reads back with SHA-256", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("team%231", "team#1")]
+    [InlineData("%252e%252e%252fgone", "%2e%2e%2fgone")]
+    [InlineData("a b%3F%5C%24(ü)+|", @"a b?\$(ü)+|")]
+    [InlineData("ü 100%25 %2541", "ü 100% %41")]
+    public void A_location_is_unescaped_once(string escaped, string folder)
+    {
+        (int exit, _, string error) = NodeCommandsTests.Run(
+            "snapshot", "take", "--endpoints", $"{_member.Address}", "--owner", "me",
+            "--to", $"file://{_folder.Path}/{escaped}/one.db");
+
+        Assert.Equal((0, ""), (exit, error));
+        Assert.Equal(_member.File, File.ReadAllBytes(_folder[$"{folder}/one.db"]));
+    }
+
+    [Fact]
+    public void Followers_are_preferred_to_the_leader_and_learners_are_never_used()
+    {
+        _other.Told.Header.MemberId = 2;
+        Take("me");
+        Assert.Equal((0, 1), (_member.SnapshotCount, _other.SnapshotCount));
+
+        _other.Told.IsLearner = true;
+        Delete("me");
+        Take("me");
+        Assert.Equal((1, 1), (_member.SnapshotCount, _other.SnapshotCount));
+    }
+
+    [Fact]
+    public void A_member_that_is_behind_or_corrupt_or_without_a_leader_is_not_asked()
+    {
+        _member.Told.RaftIndex = 5000;
+        _other.Told.Errors.Add("memberID:1 alarm:CORRUPT");
+
+        (int exit, _, string error) = Take("me");
+
+        Assert.Equal(1, exit);
+        Assert.Contains("is 4990 entries behind", error, StringComparison.Ordinal);
+        Assert.Contains("has an active CORRUPT alarm", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Endpoints_of_different_clusters_are_rejected()
+    {
+        _other.Told.Header.ClusterId = 0xD;
+
+        Assert.Contains("different clusters", Take("me").Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Corruption_in_transit_is_detected_and_nothing_is_stored()
+    {
+        foreach (SnapshotServer server in new[] { _member, _other })
+            server.File[20_000] ^= 1;
+
+        (int exit, _, string error) = Take("me");
+
+        Assert.Equal(1, exit);
+        Assert.Contains("expected sha256", error, StringComparison.Ordinal);
+        Assert.Contains("expected sha256", File.ReadAllText(_folder["message"]), StringComparison.Ordinal);
+        Assert.Empty(Directory.EnumerateFiles(_folder["kept"]));
+    }
+
+    [Fact]
+    public void A_snapshot_whose_hash_differs_from_another_member_is_rejected()
+    {
+        _other.HashAnswer = new HashKVResponse(_other.HashAnswer) { Hash = _other.HashAnswer!.Hash + 1 };
+        _member.HashAnswer = _other.HashAnswer;
+
+        (int exit, _, string error) = Take("me");
+
+        Assert.Equal(1, exit);
+        Assert.Contains("either the snapshot or that member is damaged", error, StringComparison.Ordinal);
+        Assert.False(File.Exists(Target));
+    }
+
+    [Fact]
+    public void Without_a_comparable_hash_the_snapshot_is_retried_and_then_fails()
+    {
+        _member.HashAnswer = null;
+        _other.HashAnswer = null;
+
+        (int exit, _, string error) = Take("me");
+
+        Assert.Equal(1, exit);
+        Assert.Equal(5, _member.SnapshotCount + _other.SnapshotCount);
+        Assert.Contains("no member returned a comparable hash", error, StringComparison.Ordinal);
+        Assert.False(File.Exists(Target));
+    }
+
+    [Fact]
+    public void An_interrupted_download_is_retried_on_another_member()
+    {
+        foreach (SnapshotServer server in new[] { _member, _other })
+            (server.BreaksAfter, server.BreakCount) = (100_000, 1);
+
+        Assert.Equal(0, Take("me").Exit);
+        Assert.Equal(3, _member.SnapshotCount + _other.SnapshotCount);
+    }
+
+    [Fact]
+    public void A_partial_file_from_a_killed_attempt_is_overwritten()
+    {
+        Directory.CreateDirectory(_folder["kept"]);
+        File.WriteAllBytes(_folder["kept/.one.db.partial"], new byte[_member.File.Length + (9 << 20)]);
+
+        Assert.Equal(0, Take("me").Exit);
+
+        Assert.Equal(_member.File, File.ReadAllBytes(Target));
+        Assert.Equal(["one.db", "one.db.label"], Directory.EnumerateFiles(_folder["kept"])
+            .Select(each => Path.GetFileName(each)).Order());
+    }
+
+    [Fact]
+    public void Unreachable_endpoints_are_reported()
+    {
+        (int exit, _, string error) = NodeCommandsTests.Run(
+            "snapshot", "take", "--endpoints", "http://127.0.0.1:1", "--to", $"file://{Target}", "--owner", "me");
+
+        Assert.Equal((1,
+            "Error: no member responded at http://127.0.0.1:1/; check the endpoints and the TLS "
+            + "settings\n"), (exit, error));
+    }
+
+    public async ValueTask InitializeAsync()
+    {
+        string file = _made[Name];
+        KeyValueHash hash = HistoryHash.Compute(new RealDisk(), file, revision: 0);
+        _member = Member(file, hash);
+        _other = Member(file, hash);
+        await _member.StartAsync();
+        await _other.StartAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _member.DisposeAsync();
+        await _other.DisposeAsync();
+        _made.Dispose();
+        _folder.Dispose();
+    }
+
+    private static SnapshotServer Member(string file, KeyValueHash hash) => new()
+    {
+        File = File.ReadAllBytes(file),
+        HashAnswer = new HashKVResponse
+        {
+            Hash = hash.Hash,
+            CompactRevision = hash.CompactRevision,
+            HashRevision = hash.Revision,
+        },
+    };
+
+    private (int Exit, string Output, string Error) Take(string owner) => NodeCommandsTests.Run(
+        "snapshot", "take", "--endpoints", $"{_member.Address},{_other.Address}", "--to", $"file://{Target}",
+        "--owner", owner, "--scratch", _folder.Path, "--message-file", _folder["message"]);
+
+    private void Delete(string owner) => Assert.Equal(0, NodeCommandsTests.Run(
+        "snapshot", "delete", "--at", $"file://{Target}", "--owner", owner).Exit);
+}

@@ -1,0 +1,48 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Configuration;
+using Kv.Kubernetes.Metrics;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Kubernetes;
+
+/// <summary>The fixture for leader election, startup and shutdown tests: a server with one Lease, a client and a manual
+/// clock.</summary>
+internal sealed class ElectionFixture : IAsyncDisposable
+{
+    public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+
+    private readonly CancellationTokenSource _stop = new();
+
+    private ElectionFixture(FakeApiServer server)
+    {
+        Server = server;
+        Leases.Attach(server);
+        var config = new KubernetesClientConfiguration { Host = server.Url };
+        Client = new KubernetesClient(config, Metrics, Time);
+    }
+
+    public ManualTime Time { get; } = new();
+
+    public RuntimeMetrics Metrics { get; } = new();
+
+    public LeaseServer Leases { get; } = new();
+
+    public FakeApiServer Server { get; }
+
+    public KubernetesClient Client { get; }
+
+    public CancellationToken Stop => _stop.Token;
+
+    public static async Task<ElectionFixture> StartAsync() => new(await FakeApiServer.StartAsync());
+
+    public Task StopAsync() => _stop.CancelAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        Client.Dispose();
+        Metrics.Dispose();
+        _stop.Dispose();
+        await Server.DisposeAsync();
+    }
+}

@@ -1,0 +1,75 @@
+using System.Net;
+using Kv.Kubernetes.Hosting;
+using Kv.Kubernetes.Metrics;
+using Kv.Operator.Pages;
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Operator.Tests.Pages;
+
+/// <summary>Serves the status page as the operator does, from data that the test can change.</summary>
+internal sealed class PageServer : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _stop = new();
+    private readonly RuntimeMetrics _metrics = new();
+    private OperatorHttpServer _site = null!;
+    private PageData _scene;
+    private int _reads;
+
+    private PageServer(PageData scene) => _scene = scene;
+
+    public PageStreams Streams { get; private set; } = null!;
+
+    public HttpClient Http { get; private set; } = null!;
+
+    public Uri Address => _site.Addresses[0];
+
+    /// <summary>How often the caches were read.</summary>
+    public int Reads => Volatile.Read(ref _reads);
+
+    private PageCache Feed { get; set; } = null!;
+
+    public static async Task<PageServer> StartAsync(
+        PageData scene, TimeProvider? time = null, TimeSpan? writeMax = null)
+    {
+        var site = new PageServer(scene);
+        TimeProvider clock = time ?? TimeProvider.System;
+        site.Feed = new PageCache(site.Read, clock);
+        site.Streams = new PageStreams(site.Feed, clock, site._stop.Token)
+        {
+            WriteMax = writeMax ?? TimeSpan.FromSeconds(60),
+        };
+        var page = new StatusPage(site.Feed, site.Streams);
+        var pages =
+            new Dictionary<string, RequestDelegate> { ["/"] = page.ShowAsync, ["/events"] = page.StreamEventsAsync };
+        var address = new IPEndPoint(IPAddress.Parse("127.4.9.1"), 0);
+        site._site = await OperatorHttpServer.StartAsync(
+            address, address, new HealthChecks(), new HealthChecks(), site._metrics.Exporter, pages);
+        site.Http = new HttpClient { BaseAddress = site.Address };
+        return site;
+    }
+
+    /// <summary>Replaces the data and signals the change.</summary>
+    public void Show(PageData scene)
+    {
+        Volatile.Write(ref _scene, scene);
+        Feed.OnChange();
+    }
+
+    /// <summary>Simulates operator shutdown.</summary>
+    public Task StopAsync() => _stop.CancelAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        Http.Dispose();
+        await _site.DisposeAsync();
+        _metrics.Dispose();
+        _stop.Dispose();
+    }
+
+    private PageData Read()
+    {
+        Interlocked.Increment(ref _reads);
+        return Volatile.Read(ref _scene);
+    }
+}

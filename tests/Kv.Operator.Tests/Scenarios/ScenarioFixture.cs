@@ -1,0 +1,232 @@
+using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Configuration;
+using Kv.Kubernetes.Json;
+using Kv.Kubernetes.Metrics;
+using Kv.Kubernetes.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Snapshots;
+using Kv.Operator.Tests.RealNodes;
+using Kv.Operator.Tests.Sandbox;
+using Kv.Sandbox.ApiServer.Storage;
+using Kv.Sandbox.Client;
+using Kv.Sandbox.Cluster;
+using Kv.Sandbox.Kubelet;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Scenarios;
+
+/// <summary>The environment for scenarios: a namespace with an operator process that has its production RBAC rules.
+/// Kubernetes is a sandbox, with the upstream control plane if <c>KV_KUBERNETES</c> is set. With
+/// <c>KV_SCENARIOS_CLUSTER=1</c>, the cluster in <c>KUBECONFIG</c> is used instead.</summary>
+public sealed class ScenarioFixture : IAsyncLifetime
+{
+    private const string Account = "kv-operator";
+
+    // Long enough for a pod that starts on a busy machine, short enough to wait for.
+    private static readonly string RollSeconds = IsForeign ? "30" : "15";
+
+    // A changed Secret reaches pods within 1 s in the sandbox and within 5 s on the real cluster.
+    private static readonly string SettlingSeconds = IsForeign ? "20" : "6";
+
+    // Fixtures that start together on one Kubernetes would race to create the same objects.
+    private static readonly SemaphoreSlim Installing = new(1);
+
+    private readonly TempDirectory _folder = new();
+    private readonly RuntimeMetrics _metrics = new();
+    private readonly ConcurrentQueue<string> _log = new();
+    private SandboxCluster? _sandbox;
+    private KubernetesClient? _client;
+    private OperatorRun? _operator;
+    private ScenarioCluster? _trio;
+    private int _clusters;
+
+    /// <summary>Whether this Kubernetes was started outside the tests, unlike a sandbox.</summary>
+    public static bool IsForeign => Environment.GetEnvironmentVariable("KV_SCENARIOS_CLUSTER") == "1";
+
+    /// <summary>Whether tests have no access to the processes, volumes and images of this Kubernetes.</summary>
+    public static bool IsOutOfReach => IsForeign && !RealCluster.IsPresent;
+
+    internal IKubernetesClient Client => _client!;
+
+    internal RuntimeMetrics Metrics => _metrics;
+
+    internal OperatorRun Operator => _operator!;
+
+    internal Kubectl Kubectl { get; private set; } = null!;
+
+    internal string Space { get; } = $"kv-scenarios-{RandomNumberGenerator.GetHexString(6, lowercase: true)}";
+
+    /// <summary>Operator and sandbox logs, for failure messages.</summary>
+    internal string Log => $"operator:\n{Operator.Output}\nsandbox:\n{string.Join('\n', _log.TakeLast(40))}";
+
+    /// <summary>Returns a healthy three-member cluster, reused from the previous test if possible. The caller must
+    /// leave it healthy.</summary>
+    internal async Task<ScenarioCluster> SharedClusterAsync()
+    {
+        Operator.Start();
+        if (_trio is not null && !ScenarioCluster.IsReady(await _trio.GetAsync()))
+        {
+            await _trio.DisposeAsync();
+            _trio = null;
+        }
+
+        _trio ??= await ScenarioCluster.CreateAsync(this, "trio", spec => spec.Replicas = 3);
+        await _trio.UntilReadyAsync();
+        return _trio;
+    }
+
+    /// <summary>Keeps a three-member cluster for reuse by later tests.</summary>
+    internal async Task ShareClusterAsync(ScenarioCluster cluster)
+    {
+        if (_trio is not null)
+            await _trio.DisposeAsync();
+        _trio = cluster;
+    }
+
+    /// <summary>A name that no other cluster here has.</summary>
+    internal string NextName(string word) => $"{word}-{Interlocked.Increment(ref _clusters)}";
+
+    /// <summary>Creates a uniquely named claim, for example for snapshots.</summary>
+    internal async Task<string> NewClaimAsync(string word)
+    {
+        string name = NextName(word);
+        await Client.CreateAsync(new V1PersistentVolumeClaim
+        {
+            Metadata = new V1ObjectMeta { Name = name, NamespaceProperty = Space },
+            Spec = new V1PersistentVolumeClaimSpec
+            {
+                AccessModes = ["ReadWriteOnce"],
+                Resources = new V1VolumeResourceRequirements
+                {
+                    Requests = new Dictionary<string, ResourceQuantity> { ["storage"] = "1Gi" },
+                },
+            },
+        });
+        return name;
+    }
+
+    /// <summary>The folder that holds the files of a claim.</summary>
+    internal async Task<string> VolumeOfAsync(string claimName)
+    {
+        var claim = await Client.GetAsync<V1PersistentVolumeClaim>(claimName, Space);
+        var volume = await Client.GetAsync<V1PersistentVolume>(claim!.Spec.VolumeName!);
+        return volume!.Spec.Local?.Path ?? volume.Spec.HostPath!.Path!;
+    }
+
+    /// <summary>Waits until a snapshot is done or has failed.</summary>
+    internal async Task<V1KvSnapshot> UntilOverAsync(string name)
+    {
+        long start = TimeProvider.System.GetTimestamp();
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        while (true)
+        {
+            V1KvSnapshot? found = await Client.GetAsync<V1KvSnapshot>(name, Space);
+            if (found is not null && SnapshotReport.IsOver(found))
+                return found;
+            Assert.True(
+                TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.Patience,
+                $"{name} is not over: {KubernetesJson.Serialize(found?.Status)}\n{Log}");
+            await timer.WaitForNextTickAsync();
+        }
+    }
+
+    /// <summary>Adds the state of the namespace to the output of the test that has just ended, if it failed.</summary>
+    internal async ValueTask ReportIfFailedAsync()
+    {
+        if (TestContext.Current.TestState?.Result == TestResult.Failed)
+            await RealCluster.ReportAsync(Space);
+    }
+
+    public async ValueTask InitializeAsync()
+    {
+        string kubeconfig = IsForeign ? Foreign() : await StartSandboxAsync();
+        _client = new KubernetesClient(KubernetesClientConfiguration.BuildConfigFromConfigFile(kubeconfig), _metrics);
+        Kubectl = new Kubectl(kubeconfig, _folder["cache"]);
+        string account = await InstallAsync(kubeconfig);
+        await _client.CreateAsync(new V1Namespace { Metadata = new V1ObjectMeta { Name = Space } });
+        string repository = Environment.GetEnvironmentVariable("KV_SCENARIOS_IMAGE") ?? "kv-node";
+        _operator = new OperatorRun(
+            account,
+            Space,
+            "--image-repository", repository,
+            "--roll-deadline", RollSeconds,
+            "--trust-settling", SettlingSeconds);
+        _operator.Start();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_trio is not null)
+            await _trio.DisposeAsync();
+        _operator?.Dispose();
+        if (IsForeign && _client is not null)
+            await DeleteNamespaceAsync();
+        _client?.Dispose();
+        _metrics.Dispose();
+        if (_sandbox is not null)
+            await _sandbox.DisposeAsync();
+        _folder.Dispose();
+    }
+
+    private static string Foreign() => Environment.GetEnvironmentVariable("KUBECONFIG")
+        ?? throw new InvalidOperationException("KV_SCENARIOS_CLUSTER=1 wants a KUBECONFIG.");
+
+    private async Task<string> StartSandboxAsync()
+    {
+        _sandbox = await SandboxCluster.StartAsync(
+            new SandboxOptions
+            {
+                Directory = _folder["sandbox"],
+                Images = OtherBuilds.AddTo(new ImageTable(), _folder["builds"])
+                    .Add("kv-node", StoreNode.Program).Add(RealEtcd.Image, RealEtcd.Program)
+                    .Add(RealEtcd.OldImage, RealEtcd.ProgramOf(RealEtcd.OldVersion)),
+                BackoffFirst = TimeSpan.FromMilliseconds(200),
+                UpstreamControlPlane = Kv.Sandbox.ControlPlane.UpstreamControlPlane.Folder,
+                Log = _log.Enqueue,
+            },
+            TestContext.Current.CancellationToken);
+        return _sandbox.KubeconfigPath;
+    }
+
+    /// <returns>The kubeconfig for the operator.</returns>
+    private async Task<string> InstallAsync(string kubeconfig)
+    {
+        string home = AppContext.BaseDirectory;
+        await Installing.WaitAsync();
+        try
+        {
+            await Kubectl.RunAsync("apply", "--server-side", "-f", Path.Combine(home, "crds"));
+            if (IsForeign)
+                await Kubectl.RunAsync("wait", "--for=condition=Established", "-f", Path.Combine(home, "crds"));
+            return IsOutOfReach ? kubeconfig : await WriteAccountAsync(home);
+        }
+        finally
+        {
+            Installing.Release();
+        }
+    }
+
+    /// <summary>The operator has ended, so its finalizers would keep the namespace forever.</summary>
+    private async Task DeleteNamespaceAsync()
+    {
+        await RealCluster.RemoveFinalizersAsync(Kubectl, Space);
+        await Client.DeleteAsync<V1Namespace>(Space);
+    }
+
+    /// <summary>Sets up an account with exactly the operator's RBAC rules.</summary>
+    private async Task<string> WriteAccountAsync(string home)
+    {
+        string manifest = await File.ReadAllTextAsync(Path.Combine(home, "Manifests", "operator.yaml"));
+        IEnumerable<string> rights = manifest.Split("\n---\n")
+            .Where(each => !each.Contains("kind: Pod", StringComparison.Ordinal));
+        await Kubectl.RunWithAsync(string.Join("\n---\n", rights), "apply", "--server-side", "-f", "-");
+        string token = await Kubectl.RunAsync("create", "token", Account, "--namespace", Account);
+        string path = _folder["operator-kubeconfig"];
+        Uri url = _sandbox?.Url ?? RealCluster.Url;
+        string authority = _sandbox?.AuthorityPem ?? RealCluster.AuthorityPem;
+        Kubeconfig.Write(path, url, authority, token.Trim(), Space);
+        return path;
+    }
+}
