@@ -13,7 +13,8 @@ public sealed class CtlSessionTests
     [Fact]
     public async Task The_session_has_the_same_output_in_every_format()
     {
-        Task[] runs = [.. Formats.Select(each => CompareAsync([.. Read("session").Select(step => In(each, step))]))];
+        SessionStep[] session = [.. Read("session").SelectMany(AwaitingItsEvent)];
+        Task[] runs = [.. Formats.Select(each => CompareAsync([.. session.Select(step => In(each, step))]))];
         await Assert.AllAsync(runs, run => run);
     }
 
@@ -22,6 +23,14 @@ public sealed class CtlSessionTests
 
     private static IReadOnlyList<SessionStep> Read(string name, [CallerFilePath] string test = "") =>
         SessionScript.Parse(File.ReadAllLines($"{Path.GetDirectoryName(test)}/../Sessions/scripts/{name}.txt"));
+
+    // A server may merge the events of quick writes into one response, which would change the JSON lines.
+    private static SessionStep[] AwaitingItsEvent(SessionStep step) => step switch
+    {
+        SessionStep.Run { Command: "put foo w1" } => [step, new SessionStep.Await(step.Line, "prefix", 1)],
+        SessionStep.Run { Command: "put foo2 w2" } => [step, new SessionStep.Await(step.Line, "prefix", 2)],
+        _ => [step],
+    };
 
     // A later -w overrides this one. Commands whose output the script parses keep their format.
     private static SessionStep In(string format, SessionStep step) =>
