@@ -8,7 +8,7 @@ namespace Kv.Server.Calls;
 
 /// <summary>Handles cluster downgrade requests. Once a downgrade is enabled, members can be replaced by members one
 /// minor version older. The leader lowers the cluster version and ends the downgrade when all members run the older
-/// version (<see cref="Upkeep.DowngradeMonitor"/>). Every step goes through the Raft log.</summary>
+/// version (<see cref="Housekeeping.DowngradeMonitor"/>). Every step goes through the Raft log.</summary>
 internal sealed class DowngradeHandler(MembershipStore members, RequestProposer log, LinearizableReads reads)
 {
     /// <summary>Checks that a downgrade can start now, and throws with etcd's status if not. Returns the cluster

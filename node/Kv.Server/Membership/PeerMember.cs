@@ -3,10 +3,10 @@ using Grpc.Core;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Calls;
+using Kv.Server.Housekeeping;
 using Kv.Server.Http;
 using Kv.Server.Peers;
 using Kv.Server.Startup;
-using Kv.Server.Housekeeping;
 using Kv.Store;
 
 namespace Kv.Server.Membership;

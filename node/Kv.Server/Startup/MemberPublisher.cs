@@ -11,7 +11,7 @@ namespace Kv.Server.Startup;
 
 /// <summary>Publishes this member's name and client URLs through the Raft log. The member serves clients only after
 /// that, because it proves that proposals can commit. A sole member also sets the cluster version at once; in larger
-/// clusters <see cref="Upkeep.VersionMonitor"/> does that.</summary>
+/// clusters <see cref="Housekeeping.VersionMonitor"/> does that.</summary>
 internal sealed class MemberPublisher(
     RequestProposer log, ReplicaView view, MembershipStore members, ulong memberId, MemberSettings settings)
 {

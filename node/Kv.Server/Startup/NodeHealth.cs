@@ -3,8 +3,8 @@ using Grpc.Core;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Calls;
-using Kv.Server.Http;
 using Kv.Server.Housekeeping;
+using Kv.Server.Http;
 using Kv.Store;
 
 namespace Kv.Server.Startup;

@@ -1,10 +1,10 @@
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Configuration;
+using Kv.Server.Housekeeping;
 using Kv.Server.Logging;
 using Kv.Server.Observers;
 using Kv.Server.Tracing;
-using Kv.Server.Housekeeping;
 using Kv.Store;
 
 namespace Kv.Server.Startup;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Kv.Sandbox.ApiServer.Access;
-using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Requests;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Rules;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.ApiServer.Types;

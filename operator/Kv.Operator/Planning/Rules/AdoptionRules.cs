@@ -71,7 +71,8 @@ public static class AdoptionRules
             ? new ClusterAction.Blocked(
                 Obstacle.EtcdUnreachable,
                 $"The etcd member {silent.PublishedName} ({silent.Member.TrimStart('~')}) is unhealthy, or the " +
-                "operator cannot reach it. Repair the member, or add its client URL to spec.bootstrap.fromEtcd.endpoints.")
+                "operator cannot reach it. Repair the member, or add its client URL to " +
+                "spec.bootstrap.fromEtcd.endpoints.")
             : null;
 
     /// <summary>Transfers leadership first, because removing the leader would stall the cluster until an election.

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Cel;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Schemas;

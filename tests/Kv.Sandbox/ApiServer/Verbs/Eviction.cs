@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Requests;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.Json;

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Patches;
 using Kv.Sandbox.ApiServer.Requests;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.Json;
 

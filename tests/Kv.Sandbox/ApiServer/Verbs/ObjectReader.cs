@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Requests;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Storage;
 
 namespace Kv.Sandbox.ApiServer.Verbs;

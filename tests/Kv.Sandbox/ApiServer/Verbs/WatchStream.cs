@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Grpc.Core;
-using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Requests;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.Json;

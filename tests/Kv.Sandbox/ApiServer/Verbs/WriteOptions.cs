@@ -1,6 +1,6 @@
-using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Patches;
 using Kv.Sandbox.ApiServer.Requests;
+using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Types;
 
 namespace Kv.Sandbox.ApiServer.Verbs;
