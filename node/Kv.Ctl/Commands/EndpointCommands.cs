@@ -2,10 +2,9 @@ using System.Diagnostics;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Ctl.Connections;
+using Kv.Ctl.Formats;
 using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
-using Kv.Server.Cli;
-using Kv.Server.Configuration;
 using static Kv.Ctl.Output.FieldsFormat;
 
 namespace Kv.Ctl.Commands;

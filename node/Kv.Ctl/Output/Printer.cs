@@ -1,8 +1,8 @@
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
-using Kv.Server.Cli;
 using Mvccpb;
 
 namespace Kv.Ctl.Output;

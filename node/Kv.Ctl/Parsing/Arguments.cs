@@ -1,4 +1,4 @@
-using Kv.Server.Configuration;
+using Kv.Ctl.Formats;
 
 namespace Kv.Ctl.Parsing;
 

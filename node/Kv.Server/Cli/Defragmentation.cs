@@ -1,3 +1,4 @@
+using Kv.Ctl.Formats;
 using Kv.Replication;
 using Kv.Storage;
 using Kv.Storage.Pages;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Kv.Ctl.Formats;
 using Kv.Replication;
 using Kv.Storage;
 using Kv.Storage.Log;

@@ -1,3 +1,5 @@
+using Kv.Ctl.Formats;
+
 namespace Kv.Server.Cli;
 
 /// <summary>Checks free disk space before a long copy, so that the command fails early.</summary>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
 using Kv.Replication;
 using Kv.Server.Configuration;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Kv.Ctl.Formats;
 using Kv.Storage;
 using Kv.Storage.Pages;
 

@@ -1,3 +1,5 @@
+using Kv.Ctl.Formats;
+
 namespace Kv.Server.Configuration;
 
 /// <summary>Parses flag values by the rules of Go's <c>flag</c> and <c>strconv</c>. <see cref="FindError"/> validates

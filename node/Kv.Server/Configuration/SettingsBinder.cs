@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Ctl.Formats;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;

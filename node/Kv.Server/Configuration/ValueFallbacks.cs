@@ -1,3 +1,5 @@
+using Kv.Ctl.Formats;
+
 namespace Kv.Server.Configuration;
 
 /// <summary>Replaces values that etcd starts with but that cannot be used as they are, and warns about each.</summary>

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Kv.Ctl.Formats;
 using Kv.Server.Configuration;
 using Microsoft.Extensions.Logging;
 

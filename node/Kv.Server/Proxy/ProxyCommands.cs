@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Kv.Ctl.Formats;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
 using Kv.Server.Startup;

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Kv.Ctl.Formats;
 using Kv.Grpc;
 using Kv.Replication;
 using Kv.Server.Calls;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Kv.Ctl.Formats;
 using Kv.Server.Cli;
 using Kv.Storage;
 using Kv.Testing;

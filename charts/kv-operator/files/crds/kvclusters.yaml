@@ -96,7 +96,7 @@ spec:
                           maxLength: 63
                           pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
                         credentialsSecret:
-                          description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. Leave unset to use the workload identity of the pod's service account."
+                          description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
                           type: string
                           minLength: 1
                           maxLength: 253
@@ -871,7 +871,7 @@ spec:
                 - message: spec.storage.size needs a unit, as in 10Gi
                   rule: "self.size == oldSelf.size || !self.size.matches('[0-9]$')"
                 - message: spec.storage.quota needs a unit, as in 2Gi
-                  rule: "!has(self.quota) || (has(oldSelf.quota) && self.quota == oldSelf.quota) || !self.quota.matches('[0-9]$')"
+                  rule: "!has(self.quota) || (has(oldSelf.quota) && self.quota == oldSelf.quota) || !self.quota.matches('^[0-9]{1,7}([.][0-9]+)?$')"
                 - message: spec.storage.quota cannot be larger than spec.storage.size
                   rule: "!has(self.quota) || quantity(self.quota).compareTo(quantity(self.size)) <= 0"
               tls:
@@ -1453,7 +1453,7 @@ spec:
         - message: spec.storage.size needs a unit, as in 10Gi
           rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || !self.spec.storage.size.matches('[0-9]$')"
         - message: spec.storage.quota needs a unit, as in 2Gi
-          rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.quota) || !self.spec.storage.quota.matches('[0-9]$')"
+          rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.quota) || !self.spec.storage.quota.matches('^[0-9]{1,7}([.][0-9]+)?$')"
     served: true
     storage: true
     subresources:

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Kv.Ctl.Formats;
 
 namespace Kv.Sandbox.ApiServer.Cel;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Kv.Server.Cli;
+namespace Kv.Ctl.Formats;
 
 /// <summary>Sizes as etcd's tools show them: in powers of 1000, with one decimal below 10.</summary>
 public static class HumanBytes

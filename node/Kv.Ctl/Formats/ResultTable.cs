@@ -4,7 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Kv.Server.Cli;
+namespace Kv.Ctl.Formats;
 
 /// <summary>The output formats of <c>--write-out</c>.</summary>
 public enum OutputFormat

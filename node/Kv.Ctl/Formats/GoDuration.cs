@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace Kv.Server.Configuration;
+namespace Kv.Ctl.Formats;
 
 /// <summary>Durations as etcd's flags, files and log lines write them: numbers with units, as in <c>1h30m</c> or
 /// <c>1.5s</c>.</summary>
