@@ -3,7 +3,6 @@ using System.Diagnostics;
 using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
 using Kv.Replication;
-using Kv.Server.Configuration;
 using Kv.Server.Snapshots;
 using Kv.Server.Startup;
 using Kv.Storage;

@@ -5,7 +5,6 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Kv.Ctl.Formats;
-using Kv.Server.Configuration;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Logging;

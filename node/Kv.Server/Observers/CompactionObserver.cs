@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Kv.Ctl.Formats;
-using Kv.Server.Cli;
 using Kv.Server.Logging;
 using Kv.Server.Metrics;
 using Kv.Store;

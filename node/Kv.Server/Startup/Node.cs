@@ -3,7 +3,6 @@ using Kv.Ctl.Formats;
 using Kv.Grpc;
 using Kv.Replication;
 using Kv.Server.Calls;
-using Kv.Server.Cli;
 using Kv.Server.Configuration;
 using Kv.Server.Corruption;
 using Kv.Server.Gateway;

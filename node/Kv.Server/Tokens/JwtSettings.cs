@@ -1,5 +1,4 @@
 using Kv.Ctl.Formats;
-using Kv.Server.Configuration;
 
 namespace Kv.Server.Tokens;
 

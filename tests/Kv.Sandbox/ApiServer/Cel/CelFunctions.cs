@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Kv.Ctl.Formats;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Cel;

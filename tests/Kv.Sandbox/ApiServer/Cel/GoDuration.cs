@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Kv.Ctl.Formats;
 
 namespace Kv.Sandbox.ApiServer.Cel;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
-using Kv.Ctl.Formats;
 using Kv.Sandbox.ApiServer.Cel;
 using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.Json;
