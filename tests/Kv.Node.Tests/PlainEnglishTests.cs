@@ -15,7 +15,7 @@ public sealed partial class PlainEnglishTests
         (Words("in hand"), "write 'in progress' or 'managed'"),
         (Words("(is|are|was|were) given up"), "say what happens: dropped, canceled, timed out"),
         (Words("(lets?|letting) go"), "write 'release'"),
-        (Words("by commas"), "write 'comma-separated'"),
+        (new(", by commas"), "write 'comma-separated'"),
         (new(@"(^|\. )(Who|Of) [a-z]"), "start with the subject, so that the reader need not guess it"),
         (new(@"(^|\. )What (is|was|has) [^.?]* (is|are) "), "name the thing instead of describing it in a clause"),
     ];

@@ -19,7 +19,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
     private static readonly string[] Long =
     [
         UntimedScenarioCollection.Name, nameof(StormTests), nameof(CrashTests), nameof(InstallTests),
-        nameof(RecoveryScenarios), nameof(NodeLossTests), nameof(ContainerTests),
+        nameof(RecoveryScenarios), nameof(NodeLossTests), nameof(ContainerTests), nameof(ReplacementTests),
     ];
 
     public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)

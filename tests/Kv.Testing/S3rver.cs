@@ -14,17 +14,24 @@ public sealed class S3rver : IDisposable
     private const string Script =
         """
         const S3rver = require('s3rver');
-        const [directory, bucket, refusals, address] = process.argv.slice(1);
+        const [directory, bucket, refusals, address, cert, key] = process.argv.slice(1);
         const store = new S3rver({
           address, port: 0, directory, silent: true, allowMismatchedSignatures: false,
-          configureBuckets: [{ name: bucket }],
+          configureBuckets: [{ name: bucket }], cert, key,
         });
         const serve = store.callback();
         let left = Number(refusals);
         store.callback = () => (request, response) => {
+          const reject = status => request.resume().on('end', () => response.writeHead(status).end());
+          if (cert) {
+            if (!request.headers['x-amz-security-token']) return reject(403);
+            if (request.headers['if-none-match']) return reject(501);
+            const writeHead = response.writeHead.bind(response);
+            response.writeHead = (status, ...rest) => writeHead(status === 404 ? 403 : status, ...rest);
+          }
           if (request.method !== 'PUT' || left-- <= 0) return serve(request, response);
           console.log('it refuses');
-          request.resume().on('end', () => response.writeHead(500).end());
+          reject(500);
         };
         store.run().then(({ port }) => console.log(port), fault => { console.error(fault); process.exit(1); });
         """;
@@ -34,9 +41,9 @@ public sealed class S3rver : IDisposable
     private readonly TempDirectory _directory = new();
     private readonly Process _process;
 
-    private S3rver(int refusals, string host)
+    private S3rver(int refusals, string host, string[] tls)
     {
-        var start = new ProcessStartInfo("node", ["-e", Script, _directory.Path, Bucket, $"{refusals}", host])
+        var start = new ProcessStartInfo("node", ["-e", Script, _directory.Path, Bucket, $"{refusals}", host, .. tls])
         {
             RedirectStandardOutput = true,
         };
@@ -53,9 +60,12 @@ public sealed class S3rver : IDisposable
 
     /// <param name="refusals">The number of initial writes that fail with a server error. Each failure prints "it
     /// refuses", which <see cref="ReadLineAsync"/> returns.</param>
-    public static async Task<S3rver> StartAsync(int refusals = 0, string host = "127.0.0.1")
+    /// <param name="strict">If set, the server uses TLS with these PEM texts, requires a session token, rejects
+    /// conditional writes, and returns 403 for a missing object, as S3 does without the right to list.</param>
+    public static async Task<S3rver> StartAsync(
+        int refusals = 0, string host = "127.0.0.1", (string Certificate, string Key)? strict = null)
     {
-        var store = new S3rver(refusals, host);
+        var store = new S3rver(refusals, host, strict is { } pem ? [pem.Certificate, pem.Key] : []);
         if (await store.ReadLineAsync() is { } port)
         {
             store.Address = $"{host}:{port}";

@@ -55,7 +55,7 @@ internal static class BootstrapRules
         settings.AddFaults("initial-cluster", faults);
     }
 
-    /// <summary>Adds what is wrong with the members if one of them is this one. May block on DNS.</summary>
+    /// <summary>Validates the member list against this member's name and URLs. May block on DNS.</summary>
     public static void CheckOwn(
         IReadOnlyList<InitialMember> members, string name, IReadOnlyList<NodeUrl> advertised, List<string> faults)
     {

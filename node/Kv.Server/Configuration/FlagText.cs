@@ -90,7 +90,7 @@ internal static class FlagText
         return value || text is "0" or "f" or "F" or "FALSE" or "false" or "False";
     }
 
-    /// <summary>Decimal, or <c>0x</c>, <c>0o</c>, <c>0b</c> or <c>0</c> and digits of that base. Single
+    /// <summary>Parses an integer with an optional base prefix: 0x, 0o, 0b or 0. Single
     /// underscores may separate the digits.</summary>
     public static bool TryParseInteger(string text, out Int128 value)
     {

@@ -8,16 +8,16 @@ using Kv.Store;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>The API for who speaks JSON: a POST of a request is a call of the method that the path stands for
-/// (<see cref="GatewayRoutes"/>), and goes the way of all calls, past the same gates.
+/// <summary>The JSON gateway. It turns a POST into a call of the gRPC method for its path
+/// (<see cref="GatewayRoutes"/>). That call passes the same checks as any other.
 /// <code>
-///                             answer
-/// a call of one answer        the answer, or {"code":5,"message":"…"}
-/// a call of many answers      a line {"result":…} for each, at last perhaps {"error":{"code":5,"message":"…"}}
+/// call        response body
+/// unary       the response, or {"code":5,"message":"…"}
+/// streaming   one line {"result":…} per response; on failure, {"error":{"code":5,"message":"…"}} last
 /// </code>
-/// The requests of a call of many requests stand one after another in the body; its answers come as it goes. Who asks
-/// for a WebSocket there has a message for each (<see cref="WebSocketGateway"/>).</summary>
-/// <param name="messageBytesMax">The largest message that a method takes.</param>
+/// A client streams requests by concatenating them in the body, and receives responses as they are
+/// produced. Over a WebSocket, each is a separate message (<see cref="WebSocketGateway"/>).</summary>
+/// <param name="messageBytesMax">The largest message that a method accepts.</param>
 /// <param name="stop">Ends the streams that are still open, with an error as their last line.</param>
 internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, CancellationToken stop)
 {

@@ -11,9 +11,9 @@ internal sealed class PlainHttpServers(ILogger log) : IAsyncDisposable
 {
     private readonly List<GrpcServer> _servers = [];
 
-    /// <param name="tls">Not null if a URL is to be secured.</param>
+    /// <param name="tls">Required if any URL uses TLS.</param>
     /// <param name="ready">Connections wait until this completes.</param>
-    /// <param name="budget">What requests may hold; null if they hold next to nothing.</param>
+    /// <param name="budget">The memory budget for requests, or null if their memory use is negligible.</param>
     public async Task ServeAsync(
         IReadOnlyList<NodeUrl> urls,
         IServerTls? tls,

@@ -99,7 +99,7 @@ public sealed class ListenerTests
         });
 
     [Fact]
-    public async Task A_member_can_be_told_to_refuse_connections_until_it_is_ready()
+    public async Task A_member_can_be_configured_to_refuse_connections_until_it_is_ready()
     {
         using var folder = new TempDirectory();
         string metrics = $"http://{Loopback.NextAddress()}";

@@ -33,6 +33,7 @@ public sealed class ReadmeTests : IAsyncLifetime
             "service/store 2379",
             Documented("source docs/examples/use-secret.sh store-user"),
             "fetch --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY https://localhost:2379/health",
+            "etcdctl --endpoints=https://127.0.0.1:2379 endpoint health",
             Documented("etcdctl --endpoints=https://localhost:2379 put"),
             Documented("etcdctl --endpoints=https://localhost:2379 get")), Ordinal);
         await MustRequireCertificateAsync();

@@ -72,7 +72,10 @@ public sealed class RefusalTests
                 call.What == "apply V1Service" ? CallFault.ServerFault : CallFault.None;
         }
         else
+        {
             harness.CallFaultInjector.Forbid = call => call.What == "apply V1Service";
+        }
+
         harness.Change(cluster =>
             cluster.Spec.ClientService = new ClientServiceSpec { Type = ServiceKind.LoadBalancer });
 

@@ -25,7 +25,7 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
         }
     }
 
-    /// <summary>Starts it unless it runs.</summary>
+    /// <summary>Starts the operator if it is not running.</summary>
     /// <param name="program">Another build of the operator.</param>
     public void Start(string? program = null)
     {

@@ -7,6 +7,7 @@ using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.RealNodes;
+using Kv.Operator.Trust;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
@@ -53,8 +54,11 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
     public async Task An_S3_snapshot_bootstraps_clusters_by_name_and_by_location()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "The store is out of reach for this Kubernetes.");
-        using S3rver store = await S3rver.StartAsync(refusals: 1, RealCluster.Gateway ?? "127.0.0.1");
-        S3Destination place = await PlaceAsync(store);
+        string host = RealCluster.Gateway ?? "127.0.0.1";
+        var authority = IssuedCertificate.MakeAuthority("private CA", DateTimeOffset.UtcNow, TimeSpan.FromDays(2));
+        IssuedCertificate server = authority.Issue("s3", [host], DateTimeOffset.UtcNow, TimeSpan.FromDays(1), [1]);
+        using S3rver store = await S3rver.StartAsync(refusals: 1, host, (server.Certificate, server.Key));
+        S3Destination place = await PlaceAsync(store, authority);
         ScenarioCluster cluster = await site.SharedClusterAsync();
         await cluster.AskAsync(
             invoker => new KV.KVClient(invoker).PutAsync(new PutRequest { Key = Key, Value = Key }), Patience);
@@ -99,7 +103,7 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
 
     public ValueTask DisposeAsync() => site.ReportIfFailedAsync();
 
-    private async Task<S3Destination> PlaceAsync(S3rver store)
+    private async Task<S3Destination> PlaceAsync(S3rver store, IssuedCertificate authority)
     {
         string secret = site.NextName("store");
         await site.Client.CreateAsync(new V1Secret
@@ -109,13 +113,15 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
             {
                 ["accessKeyId"] = Encoding.UTF8.GetBytes(S3rver.Id),
                 ["secretAccessKey"] = Encoding.UTF8.GetBytes(S3rver.Secret),
+                ["sessionToken"] = "temporary"u8.ToArray(),
+                ["ca.crt"] = Encoding.UTF8.GetBytes(authority.Certificate),
             },
         });
         return new S3Destination
         {
             Bucket = S3rver.Bucket,
             Prefix = "team#1",
-            Endpoint = $"http://{store.Address}",
+            Endpoint = $"https://{store.Address}",
             CredentialsSecret = secret,
         };
     }

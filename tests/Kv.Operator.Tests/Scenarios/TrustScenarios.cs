@@ -36,6 +36,7 @@ public sealed class TrustScenarios(ScenarioFixture site, ITestOutputHelper outpu
         string old = cluster.Trust!.Authorities;
 
         await cluster.AnnotateAsync(Names.RotateAuthority, "now");
+        await cluster.UntilAsync("show the step of the rotation", found => found.Status.AuthorityRotation is not null);
         await UntilAsync(cluster, "trust both", trust => Count(trust) == 2);
         await UntilAsync(cluster, "trust the new one alone", trust => Count(trust) == 1 && trust != old);
         await load.MoreAsync(200, TimeSpan.FromSeconds(20));

@@ -20,7 +20,7 @@ boot_node() { # NAME
     local taint
     taint=$(< "$disk/taint")
     keep_running kubelet --config "$disk/kubelet.yaml" --kubeconfig "$dir/pki/kubelet-$node.conf" \
-        --node-ip "$address" ${taint:+--register-with-taints "$taint"} &
+        --node-ip "$address" --node-labels "test.kvoperator.io/disk=$node" ${taint:+--register-with-taints "$taint"} &
     keep_running kube-proxy --kubeconfig "$dir/pki/kube-proxy.conf" --cluster-cidr "$pod_network.0.0/16" \
         --conntrack-max-per-core 0 &
     wait

@@ -4,9 +4,10 @@ def provisioner: "test.kvoperator.io/folder";
 def capacity: {capacity: {storage: .spec.resources.requests.storage}};
 def name: "pvc-\(.metadata.uid)";
 
+# Like a CSI driver, the provisioner has a topology label of its own.
 def nodes:
     .metadata.annotations["volume.kubernetes.io/selected-node"]
-    | if . then {key: "kubernetes.io/hostname", values: [.]} else {key: "kubernetes.io/os", values: ["linux"]} end
+    | if . then {key: "test.kvoperator.io/disk", values: [.]} else {key: "kubernetes.io/os", values: ["linux"]} end
     | {required: {nodeSelectorTerms: [{matchExpressions: [. + {operator: "In"}]}]}};
 
 # The kubelet applies a pod's fsGroup to a local volume, but not to a hostPath.
