@@ -26,8 +26,13 @@ public sealed class S3rver : IDisposable
           if (cert) {
             if (!request.headers['x-amz-security-token']) return reject(403);
             if (request.headers['if-none-match']) return reject(501);
-            const writeHead = response.writeHead.bind(response);
-            response.writeHead = (status, ...rest) => writeHead(status === 404 ? 403 : status, ...rest);
+            const end = response.end.bind(response);
+            response.end = (...body) => {
+              if (response.statusCode !== 404) return end(...body);
+              const denied = '<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>';
+              response.writeHead(403, { 'content-length': denied.length });
+              return end(denied);
+            };
           }
           if (request.method !== 'PUT' || left-- <= 0) return serve(request, response);
           console.log('it refuses');

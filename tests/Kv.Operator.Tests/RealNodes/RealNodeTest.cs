@@ -18,6 +18,7 @@ public abstract class RealNodeTest : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
+        await Site.ReportIfFailedAsync();
         await Site.DisposeAsync();
         GC.SuppressFinalize(this);
     }
