@@ -61,6 +61,10 @@ internal sealed class CallLifetime : IDisposable
             return status;
         if (_source.IsCancellationRequested && !_isGivenUp)
             return new Status(StatusCode.DeadlineExceeded, "context deadline exceeded", fault);
+
+        // SocketsHttpHandler reports its ConnectTimeout as a cancellation.
+        if (!_isGivenUp && fault is OperationCanceledException { InnerException: TimeoutException })
+            return new Status(StatusCode.Unavailable, "timed out while connecting", fault);
         if (fault is OperationCanceledException || _isGivenUp)
             return new Status(StatusCode.Cancelled, "Call canceled by the client.", fault);
         return HttpFault.ToStatus(fault);

@@ -93,6 +93,22 @@ public sealed class FailoverTests
         Assert.Equal(code, thrown.StatusCode);
     }
 
+    [Fact]
+    public async Task A_connect_timeout_is_reported_as_unavailable()
+    {
+        using var handler = new SocketsHttpHandler
+        {
+            ConnectTimeout = TimeSpan.FromMilliseconds(10),
+            ConnectCallback = (_, stop) => new(new TaskCompletionSource<Stream>().Task.WaitAsync(stop)),
+        };
+        using var channel =
+            GrpcChannel.ForAddress("http://127.0.0.1:1", new GrpcChannelOptions { HttpHandler = handler });
+
+        RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () =>
+            await new Notes.NotesClient(channel).EchoAsync(new Note()));
+        Assert.Equal(StatusCode.Unavailable, thrown.StatusCode);
+    }
+
     /// <summary>A stream that ends without a gRPC status must not count as a success.</summary>
     [Fact]
     public async Task A_response_without_a_status_fails_the_call()
