@@ -58,7 +58,7 @@ public sealed class EtcdImageTests : RealNodeTest
 
             Assert.Equal("OK\n", await Site.Kubectl.RunAsync([.. etcdctl, "put", "a", "1"]));
             Assert.Matches(
-                $@"started \| +{Node} ", await Site.Kubectl.RunAsync([.. etcdctl, "member", "list", "-wtable"]));
+                $"started │ +{Node} ", await Site.Kubectl.RunAsync([.. etcdctl, "member", "list", "-wtable"]));
         }
         finally
         {
