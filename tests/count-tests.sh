@@ -56,9 +56,14 @@ rerun_failures() { # PROJECT LOG
 }
 
 run_tests() { # PROJECT FILTER...
-    local project=$1 log=$scratch/tests code=0 total errors wrong skipped unrun
+    local log=$scratch/tests code=0
     say "$*"
     execute "$@" | tee "$log" | grep --line-buffered -v '^ *$' || code=$?
+    count_results "$1" "$log" "$code"
+}
+
+count_results() { # PROJECT LOG EXIT-CODE
+    local project=$1 log=$2 code=$3 total errors wrong skipped unrun
     read -r total errors wrong skipped unrun < <(summary "$log")
     if [ -z "${total:-}" ]; then
         say "$project ended without a summary"

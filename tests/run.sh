@@ -14,6 +14,8 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 MSBUILDDISABLENODEREUSE=1
 etcd_versions=(3.5.30 3.5.16) # answers are compared with the first; the second writes stale member lists
 project_seconds_max=2400      # a test that hangs must not hang the run
 
+simulated=(-namespace Kv.Operator.Tests.Planning -namespace Kv.Operator.Tests.Reconciling)
+
 wrap=() # command that wraps each test run
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -116,6 +118,21 @@ begin_format() {
     formatting=$!
 }
 
+# These tests simulate time, so they can run in the background too.
+begin_simulated_tests() {
+    local wrap=(chrt --idle 0) project_seconds_max=4200
+    execute Kv.Operator.Tests "${simulated[@]}" > "$scratch/simulated" &
+    simulating=$!
+}
+
+end_simulated_tests() {
+    local code=0
+    say "Kv.Operator.Tests ${simulated[*]}"
+    wait "$simulating" || code=$?
+    cat "$scratch/simulated"
+    count_results Kv.Operator.Tests "$scratch/simulated" "$code"
+}
+
 end_format() {
     wait "$formatting" || { cat "$scratch/format"; return 1; }
 }
@@ -123,10 +140,10 @@ end_format() {
 # The operator and the sandbox's fake Kubernetes are tested against real Kubernetes, which stores its objects in
 # kv-node. If micromamba is not available to download Kubernetes, all tests use the sandbox.
 run_operator_tests() {
-    local programs wrap=() not_real=()
+    local programs wrap=() not_real=() not_simulated=("${simulated[@]/-namespace/-namespace-}")
     if ! command -v micromamba > /dev/null; then
         say "no micromamba, and so no Kubernetes: its tests run in the sandbox"
-        run_tests Kv.Operator.Tests
+        run_tests Kv.Operator.Tests "${not_simulated[@]}"
         return
     fi
     if can_run_real_cluster; then
@@ -135,7 +152,7 @@ run_operator_tests() {
     else
         say "not root, so no real nodes: their scenarios run in the sandbox, and the tests in RealNodes are skipped"
     fi
-    run_tests Kv.Operator.Tests -trait- Kubernetes=own "${not_real[@]}"
+    run_tests Kv.Operator.Tests -trait- Kubernetes=own "${not_real[@]}" "${not_simulated[@]}"
     programs=$(bash tests/tools/get-kubernetes.sh) || say "no Kubernetes: tests that need it will fail"
     wrap=(bash tests/tools/in-network.sh)
     KV_KUBERNETES=${programs:-/nowhere} run_tests Kv.Operator.Tests \
@@ -147,7 +164,7 @@ run_real_cluster_tests() {
     local -x KV_CLUSTER_DIR=/var/tmp/kv-cluster-$$
     local wrap=(bash tests/tools/cluster.sh run) failed_before=$failed
     step "start the real cluster" bash tests/tools/cluster.sh up --owner $$ || return
-    run_tests Kv.Operator.Tests -trait Kubernetes=real -maxThreads 4
+    run_tests Kv.Operator.Tests -trait Kubernetes=real -maxThreads 5
     [ "$failed" = "$failed_before" ] || bash tests/tools/cluster.sh report
     step "end the real cluster" bash tests/tools/cluster.sh down
 }
@@ -163,9 +180,16 @@ ensure_tools
 if step "build" build; then
     begin_format
     step "images" images
-    for project in ${*:-$(test_projects)}; do
-        if [ "$project" = Kv.Operator.Tests ]; then run_operator_tests; else run_tests "$project"; fi
+    projects=${*:-$(test_projects)}
+    [[ $projects != *Kv.Operator.Tests* ]] || begin_simulated_tests
+    for project in $projects; do
+        case $project in
+            Kv.Operator.Tests) run_operator_tests ;;
+            Kv.Interop.Tests) run_tests "$project" -maxThreads 3 ;; # they often wait for elections
+            *) run_tests "$project" ;;
+        esac
     done
+    [ -z "${simulating:-}" ] || end_simulated_tests
     step "format" end_format
 fi
 

@@ -268,7 +268,8 @@ public sealed class PlanTranscripts
     private static ObservedSource SourceOf(string word) => word == "serves"
         ? new ObservedSource(7)
         : new ObservedSource(
-            0) { Obstacle = Enum.Parse<Obstacle>(word, ignoreCase: true), Trouble = "(what is wrong)" };
+            0)
+        { Obstacle = Enum.Parse<Obstacle>(word, ignoreCase: true), Trouble = "(what is wrong)" };
 
     private static ObservedUpgradeSnapshot SnapshotFoundAs(string how, Command command) => new(how != "foreign")
     {

@@ -35,6 +35,7 @@ public sealed class LifecycleTests : IDisposable
         WatchedDeletions.Define(_world.Api);
         _world.Api.Add(new V1Namespace { Metadata = new() { Name = "default" } });
         _world.Change(cluster => cluster.Spec.Repair = new RepairSpec { NodeTimeoutSeconds = 10 });
+        _world.Change(cluster => cluster.Spec.AllowedSnapshotDestinations = [SnapshotHarness.ToS3()]);
     }
 
     [Theory]
