@@ -6,6 +6,7 @@ namespace Kv.Grpc.Client;
 /// <summary>Maps HTTP errors to gRPC statuses.</summary>
 internal static class HttpFault
 {
+    private const long NoError = 0x0;
     private const long RefusedStream = 0x7;
     private const long Cancel = 0x8;
     private const long EnhanceYourCalm = 0xb;
@@ -25,6 +26,7 @@ internal static class HttpFault
         StatusCode code = FindReset(fault)?.ErrorCode switch
         {
             null => StatusCode.Unavailable,
+            NoError => StatusCode.Unavailable, // a server that shuts down sends GOAWAY and closes the connection
             RefusedStream => StatusCode.Unavailable,
             Cancel => StatusCode.Cancelled,
             EnhanceYourCalm => StatusCode.ResourceExhausted,
