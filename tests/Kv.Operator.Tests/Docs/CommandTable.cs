@@ -62,6 +62,10 @@ internal static class CommandTable
         ("tests/Kv.Simulation.Tests/mutations.sh", Verification.Not("it takes hours")),
         ("tests/Kv.Benchmarks", Verification.Not(Benchmark)),
         ("PAIRS", Verification.Not(Benchmark)),
+        ("kv-node", Verification.Test(
+            "Kv.Interop.Tests/Ctl/CtlCommandTests.cs",
+            "The_binary_works_in_shell_scripts",
+            "etcdctl", "etcdutl")),
         ("kv-operator", Verification.Run),
         ("etcdctl --endpoints=MEMBERS", Verification.Test(
             "Kv.Operator.Tests/Scenarios/WayBackScenarios.cs",
@@ -82,7 +86,7 @@ internal static class CommandTable
         "helm uninstall", "helm upgrade", "kubectl apply", "kubectl describe", "kubectl describe certificate",
         "kubectl drain", "kubectl logs --previous", "kubectl scale", "kv-node snapshot restore --from URL",
         "kv-node snapshot take", "kv-operator probe URL", "etcdctl member add",
-        "etcdctl member list",
+        "etcdctl member list", "etcdctl help COMMAND", "etcdctl options", "etcdctl downgrade",
     };
 
     /// <summary>The index of the table entry for a command; -1 if none matches.</summary>

@@ -44,7 +44,7 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
             line => line.Verification.File.Length > 0))
         {
             string source = File.ReadAllText(Path.Combine(ChartFiles.Root, "tests", how.File));
-            Assert.Matches($@"\[(Fact|Theory)[^;]*? {how.Method}\(", source);
+            Assert.Matches($@"\[(Fact|RealFact|Theory)[^;]*? {how.Method}\(", source);
             Assert.All(how.Words, word => Assert.True(
                 source.Contains(word, StringComparison.Ordinal), $"{how.File} does not say {word}, for {begins}."));
         }

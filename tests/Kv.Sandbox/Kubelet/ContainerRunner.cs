@@ -117,6 +117,11 @@ internal sealed class ContainerRunner(
             return 128;
         }
 
+        // If StopAsync ran while the process was starting, it has missed the process.
+        Interlocked.MemoryBarrier();
+        if (_stopping.IsCancellationRequested)
+            _process.Signal(SystemCalls.Kill);
+
         site.Tell("Normal", "Started", $"Started container {Name}");
         IsStarted = container.Map("startupProbe") is null;
         _hasReadiness = container.Map("readinessProbe") is not null;
