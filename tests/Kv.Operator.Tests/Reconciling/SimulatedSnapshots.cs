@@ -13,7 +13,6 @@ public sealed class SimulatedSnapshots(MemoryApi api, TimeProvider clock)
     /// <summary>Whether snapshots fail.</summary>
     public bool DoFail { get; set; }
 
-
     public void Tick()
     {
         foreach (V1KvSnapshot snapshot in api.All<V1KvSnapshot>().Where(each => !SnapshotReport.IsOver(each)))

@@ -79,7 +79,6 @@ internal sealed class ObjectReader(ServerParts parts)
                 + "unless resourceVersion is provided");
         }
 
-
         // Read the latest state, which satisfies NotOlderThan. Only Exact reads an older revision.
         return (match == "Exact" ? version : 0, null);
     }
