@@ -62,6 +62,8 @@ public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHe
     {
         site.Operator.Start();
         await Task.WhenAll(_clusters.Select(each => each.DisposeAsync().AsTask()));
+        if (_clusters.Count > 0) // The test was not skipped, so the CRD is its own.
+            await site.Kubectl.RunAsync("delete", "crd/certificates.cert-manager.io");
     }
 
     /// <summary>Removes the settings that earlier operators did not give a pod.</summary>
