@@ -34,7 +34,8 @@ public sealed class ManualTime(DateTimeOffset start) : TimeProvider
     }
 
     /// <summary>Waits until there is a timer whose remaining time is in the range [least, most).</summary>
-    public async Task WaitForTimerAsync(TimeSpan least, TimeSpan most)
+    /// <returns>The longest such remaining time.</returns>
+    public async Task<TimeSpan> WaitForTimerAsync(TimeSpan least, TimeSpan most)
     {
         var deadline = TimeSpan.FromSeconds(60);
         while (true)
@@ -44,8 +45,10 @@ public sealed class ManualTime(DateTimeOffset start) : TimeProvider
             {
                 changed = _changed.Task;
                 long now = GetTimestamp();
-                if (_timers.Exists(timer => timer.Due - now >= least.Ticks && timer.Due - now < most.Ticks))
-                    return;
+                long[] remaining =
+                    [.. _timers.Select(timer => timer.Due - now).Where(due => due >= least.Ticks && due < most.Ticks)];
+                if (remaining.Length > 0)
+                    return TimeSpan.FromTicks(remaining.Max());
             }
 
             await changed.WaitAsync(deadline);

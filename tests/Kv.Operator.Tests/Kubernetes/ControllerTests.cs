@@ -282,7 +282,7 @@ public sealed class ControllerTests : IAsyncLifetime
         _bench.Time.Advance(pause + TimeSpan.FromMilliseconds(1));
     }
 
-    private Task WaitForPauseAsync(TimeSpan pause) =>
+    private Task<TimeSpan> WaitForPauseAsync(TimeSpan pause) =>
         _bench.Time.WaitForTimerAsync(pause, pause + TimeSpan.FromMilliseconds(1.5));
 
     private string Text() => _bench.Metrics.Exporter.Write();

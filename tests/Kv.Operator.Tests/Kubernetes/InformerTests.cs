@@ -330,9 +330,9 @@ public sealed class InformerTests : IAsyncLifetime
     /// <summary>Advances the clock past a retry backoff, which must be at least this long.</summary>
     private async Task RestAsync(double leastSeconds = 0.8)
     {
-        await _bench.Time.WaitForTimerAsync(
+        TimeSpan backoff = await _bench.Time.WaitForTimerAsync(
             TimeSpan.FromSeconds(leastSeconds), TimeSpan.FromSeconds(leastSeconds * 2.01));
-        _bench.Time.Advance(TimeSpan.FromSeconds(leastSeconds * 2.01));
+        _bench.Time.Advance(backoff); // Any more time could shorten the next backoff, which may start at once.
     }
 
     private async Task<List<string>> ToldAsync(int count)

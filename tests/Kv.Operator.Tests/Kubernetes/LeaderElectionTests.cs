@@ -187,7 +187,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
         await Soon.IsTrueAsync(() => Leases.Writes >= writes);
     }
 
-    private Task WaitForPauseAsync() =>
+    private Task<TimeSpan> WaitForPauseAsync() =>
         Time.WaitForTimerAsync(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2.5));
 
     /// <summary>Advances the clock once the task is waiting on a timer or has completed.</summary>
