@@ -9,7 +9,7 @@ namespace Kv.Server.Proxy;
 /// <summary>Checks the gateway's addresses. Every fault is an <see cref="IOException"/> for the user.</summary>
 internal static class ProxyAddresses
 {
-    /// <param name="endpoint"><c>host:port</c>, or a URL of which only those two count.</param>
+    /// <param name="endpoint"><c>host:port</c> or a URL. The scheme and path are ignored.</param>
     public static ProxyTarget ToTarget(string endpoint)
     {
         if (!NodeUrl.TryParse($"http://{endpoint.Split("://", 2)[^1].Split('/')[0]}", out NodeUrl? url, out _))
