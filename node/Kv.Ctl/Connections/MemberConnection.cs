@@ -1,9 +1,10 @@
 using System.Net.Sockets;
 using Etcdserverpb;
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Grpc.Health.V1;
-using Grpc.Net.Client;
 using Kv.Ctl.Parsing;
+using Kv.Grpc.Client;
 
 namespace Kv.Ctl.Connections;
 
@@ -18,7 +19,8 @@ internal sealed class MemberConnection : IDisposable
 
     private readonly EndpointAddress _address;
     private readonly SocketsHttpHandler _handler;
-    private readonly GrpcChannel _channel;
+    private readonly ClientChannel _channel;
+    private readonly CallInvoker _calls;
 
     public MemberConnection(string endpoint, ClientSettings settings)
     {
@@ -39,12 +41,10 @@ internal sealed class MemberConnection : IDisposable
             UseCookies = false,
             UseProxy = false,
         };
-        _channel = GrpcChannel.ForAddress(_address.Url, new GrpcChannelOptions
-        {
-            HttpHandler = _handler,
-            MaxSendMessageSize = ToLimit(flags.Number(GlobalFlags.SendBytesMax)) ?? DefaultSendBytesMax,
-            MaxReceiveMessageSize = ToLimit(flags.Number(GlobalFlags.ReceiveBytesMax)),
-        });
+        _channel = new ClientChannel(_address.Url, new() { HttpHandler = _handler, MaxReceiveMessageSize = null });
+        _calls = _channel.Intercept(new MessageSizeLimits(
+            ToLimit(flags.Number(GlobalFlags.SendBytesMax)) ?? DefaultSendBytesMax,
+            ToLimit(flags.Number(GlobalFlags.ReceiveBytesMax)) ?? int.MaxValue));
     }
 
     public string Endpoint { get; }
@@ -52,17 +52,17 @@ internal sealed class MemberConnection : IDisposable
     /// <summary>Why the last attempt to connect failed; null if it succeeded.</summary>
     public string? LastError { get; private set; } = "no response";
 
-    public KV.KVClient Keys => new(_channel);
+    public KV.KVClient Keys => new(_calls);
 
-    public Watch.WatchClient Watch => new(_channel);
+    public Watch.WatchClient Watch => new(_calls);
 
-    public Lease.LeaseClient Leases => new(_channel);
+    public Lease.LeaseClient Leases => new(_calls);
 
-    public Cluster.ClusterClient Cluster => new(_channel);
+    public Cluster.ClusterClient Cluster => new(_calls);
 
-    public Maintenance.MaintenanceClient Maintenance => new(_channel);
+    public Maintenance.MaintenanceClient Maintenance => new(_calls);
 
-    public Auth.AuthClient Auth => new(_channel);
+    public Auth.AuthClient Auth => new(_calls);
 
     /// <summary>Returns whether the server responds to gRPC, even with an error. An open socket is not enough: the
     /// kernel accepts connections for a frozen process.</summary>

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Grpc.Core;
-using Kv.Grpc.Client;
 using Kv.Grpc.Wire;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -161,7 +160,7 @@ internal sealed class LocalCall<TRequest, TResponse>
     }
 
     private ReadOnlyMemory<byte> Frame(TRequest message) =>
-        ClientFrame.Of(_method.RequestMarshaller, message, compresses: false, maxBytes: null);
+        ClientFrame.Of(_method.RequestMarshaller, message);
 
     private async ValueTask<ReadResult> ReadAsync(CancellationToken cancelled)
     {

@@ -125,7 +125,7 @@ public sealed class GrpcCall : ServerCallContext
         SentBytes = 0;
         _requestHeaders = null;
         _responseTrailers = null;
-        _status = default;
+        _status = Status.DefaultSuccess;
         _endedWith = null;
         _writeOptions = null;
         Called.Counts.CountStarted();
@@ -243,7 +243,7 @@ public sealed class GrpcCall : ServerCallContext
     }
 
     protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
-        CallPropagationToken.Instance;
+        throw new NotSupportedException("Pass the deadline and the cancellation token to child calls explicitly.");
 
     /// <summary>Writes the status to the trailers, or to the headers if nothing has been sent yet.</summary>
     private void End(in Status status)
@@ -252,8 +252,7 @@ public sealed class GrpcCall : ServerCallContext
             ? Transport.Trailers!.Trailers
             : Transport.Response.Headers;
         target.GrpcStatus = StatusText.OfCode(status.StatusCode);
-        string detail = status.Detail;
-        if (detail.Length != 0)
+        if (status.Detail is { Length: > 0 } detail)
             target.GrpcMessage = StatusText.Encode(detail);
         if (_responseTrailers is not null)
             CallHeaders.Write(_responseTrailers, target);

@@ -25,7 +25,7 @@ internal static class MetadataText
     /// <exception cref="RpcException">A name ends in -bin but its value is not base64.</exception>
     public static void Add(Metadata metadata, string name, string value)
     {
-        if (!Metadata.Entry.IsValidKey(name))
+        if (!name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '_' or '-' or '.'))
             return; // a valid HTTP header name, but not a valid gRPC key
 
         if (!name.EndsWith(Metadata.BinaryHeaderSuffix, StringComparison.OrdinalIgnoreCase))

@@ -30,7 +30,7 @@ internal sealed class KvCompactHandler(
         {
             await log.ProposeAsync(new InternalRaftRequest { Compaction = request }, caller);
         }
-        catch (RpcException refused) when (request.Physical && refused.Status == AlreadyCompacted)
+        catch (RpcException refused) when (request.Physical && refused.Status.Equals(AlreadyCompacted))
         {
             // As in etcd, a repeated physical compaction returns its error only after the earlier compaction has
             // finished.

@@ -1,13 +1,14 @@
 using Etcdserverpb;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Server.Cli;
 
 namespace Kv.Server.Snapshots;
 
 /// <summary>A connection to a member that could provide a snapshot, with the status that it reported.</summary>
-internal sealed class SnapshotSourceMember(Uri endpoint, GrpcChannel channel, StatusResponse status, UserLogin? login)
-    : IDisposable
+internal sealed class SnapshotSourceMember(
+    Uri endpoint, ClientChannel channel, StatusResponse status, UserLogin? login) : IDisposable
 {
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(10);
 
@@ -29,8 +30,7 @@ internal sealed class SnapshotSourceMember(Uri endpoint, GrpcChannel channel, St
     /// <summary>Connects to a member and fetches its status. Returns null if it does not respond.</summary>
     public static async Task<SnapshotSourceMember?> AskAsync(Uri endpoint, TakeOptions options, CancellationToken stop)
     {
-        var channel = GrpcChannel.ForAddress(
-            endpoint, new GrpcChannelOptions { Credentials = CredentialsOf(endpoint, options) });
+        var channel = new ClientChannel(endpoint, TlsOf(endpoint, options));
         try
         {
             DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + StatusTimeout;
@@ -65,7 +65,7 @@ internal sealed class SnapshotSourceMember(Uri endpoint, GrpcChannel channel, St
 
     public void Dispose() => channel.Dispose();
 
-    private static SslCredentials? CredentialsOf(Uri endpoint, TakeOptions options)
+    private static GrpcChannelOptions? TlsOf(Uri endpoint, TakeOptions options)
     {
         if (endpoint.Scheme != Uri.UriSchemeHttps)
             return null;
@@ -77,6 +77,6 @@ internal sealed class SnapshotSourceMember(Uri endpoint, GrpcChannel channel, St
             _ => throw new CommandFailedException("--cert and --key must be used together"),
         };
         string? roots = options.CaFile is { } file ? File.ReadAllText(file) : null;
-        return new SslCredentials(roots, own, verifyPeerCallback: null);
+        return ChannelTls.CreateOptions(roots, own);
     }
 }

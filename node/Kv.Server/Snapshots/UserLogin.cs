@@ -1,6 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Server.Cli;
 
 namespace Kv.Server.Snapshots;
@@ -32,7 +32,7 @@ internal sealed class UserLogin(string user, string password)
     /// <summary>Gets a new token each time, because an earlier one may expire during a long transfer. Null if there is
     /// no user or if authentication is disabled.</summary>
     public static async Task<global::Grpc.Core.Metadata?> HeadersAsync(
-        UserLogin? login, GrpcChannel channel, CancellationToken stop)
+        UserLogin? login, ClientChannel channel, CancellationToken stop)
     {
         if (login is null)
             return null;

@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Grpc.Client;
 
 namespace Kv.Operator.Members;
 
@@ -101,7 +102,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
                 new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
         }
 
-        var channel = GrpcChannel.ForAddress(address, new GrpcChannelOptions { HttpHandler = handler });
+        var channel = new ClientChannel(address, new GrpcChannelOptions { HttpHandler = handler });
         var http = new HttpClient(handler) { BaseAddress = address, MaxResponseContentBufferSize = AnswerMaxBytes };
         return new Entry(channel, http);
     }
@@ -144,11 +145,11 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     }
 
     /// <summary>The channel and the HttpClient share one handler, which the HttpClient disposes.</summary>
-    private sealed class Entry(GrpcChannel channel, HttpClient http) : IDisposable
+    private sealed class Entry(ClientChannel channel, HttpClient http) : IDisposable
     {
         private long _usedAt;
 
-        public GrpcChannel Channel => channel;
+        public ClientChannel Channel => channel;
 
         public HttpClient Http => http;
 

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Grpc.Client;
 
 namespace Kv.Benchmarks.Loads;
 
@@ -8,7 +9,7 @@ public sealed class Connections : IDisposable
 {
     private static readonly Marshaller<byte[]> Bytes = Marshallers.Create(static bytes => bytes, static bytes => bytes);
 
-    private readonly GrpcChannel[] _channels;
+    private readonly ClientChannel[] _channels;
     private readonly CallInvoker[] _invokers;
 
     public Connections(LoadOptions options)
@@ -26,13 +27,13 @@ public sealed class Connections : IDisposable
 
     public void Dispose()
     {
-        foreach (GrpcChannel channel in _channels)
+        foreach (ClientChannel channel in _channels)
             channel.Dispose();
     }
 
-    private static GrpcChannel Open(LoadOptions options, int index)
+    private static ClientChannel Open(LoadOptions options, int index)
     {
         string endpoint = options.Endpoints[index % options.Endpoints.Count];
-        return GrpcChannel.ForAddress(endpoint, new GrpcChannelOptions { MaxReceiveMessageSize = null });
+        return new ClientChannel(endpoint, new GrpcChannelOptions { MaxReceiveMessageSize = null });
     }
 }

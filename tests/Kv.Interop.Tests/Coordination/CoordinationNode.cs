@@ -1,6 +1,6 @@
 using Etcdserverpb;
 using Google.Protobuf;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Interop.Tests.Processes;
 using Kv.Testing;
 using V3electionpb;
@@ -15,7 +15,7 @@ internal sealed class CoordinationNode : IAsyncDisposable
 
     private readonly TempDirectory _folder = new();
     private NodeProcess _process = null!;
-    private GrpcChannel _channel = null!;
+    private ClientChannel _channel = null!;
 
     public V3lockpb.Lock.LockClient Locks => new(_channel);
 
@@ -29,7 +29,7 @@ internal sealed class CoordinationNode : IAsyncDisposable
     {
         var node = new CoordinationNode();
         node._process = await NodeProcess.StartAsync(program, new NodeSettings(node._folder["m1"]));
-        node._channel = GrpcChannel.ForAddress(node._process.Url);
+        node._channel = new ClientChannel(node._process.Url);
         return node;
     }
 

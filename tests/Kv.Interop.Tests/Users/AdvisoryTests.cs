@@ -3,7 +3,7 @@ using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Tls;
 using Kv.Testing;
@@ -93,7 +93,7 @@ public sealed class AdvisoryTests
 
     private static async Task WatchesNoMoreAsync(AuthCluster node, string token)
     {
-        using var channel = GrpcChannel.ForAddress(node.Members.Nodes["m1"].Url);
+        using var channel = new ClientChannel(node.Members.Nodes["m1"].Url);
         foreach ((string key, string end, bool may) in (IEnumerable<(string, string, bool)>)
         [
             ("one", "", true), ("one", "\0", false), ("one", "onf", false), ("one", "one\0\0", false),

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 
 namespace Kv.Node.Tests.Calls;
 
@@ -20,7 +20,7 @@ public sealed class BrokenWatchTests
         const int Rounds = 200;
         const int Streams = 25;
         await using WatchServer server = await WatchServer.StartAsync();
-        using GrpcChannel channel = server.Connect();
+        using ClientChannel channel = server.Connect();
         CallInvoker calls = channel.CreateCallInvoker();
         for (int round = 0; round < Rounds; round++)
         {

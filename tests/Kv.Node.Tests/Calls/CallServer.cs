@@ -1,8 +1,8 @@
 using System.Net;
 using Etcdserverpb;
 using Google.Protobuf;
-using Grpc.Net.Client;
 using Kv.Grpc;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Apply;
 using Kv.Node.Tests.Logging;
 using Kv.Node.Tests.Replication;
@@ -42,7 +42,7 @@ internal sealed class CallServer : IAsyncDisposable
     private readonly QuotaMonitor _quota;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _watching;
-    private GrpcChannel _channel = null!;
+    private ClientChannel _channel = null!;
     private ulong _round;
 
     private CallServer(long quotaBytes, TimeSpan answerPatience)
@@ -129,7 +129,7 @@ internal sealed class CallServer : IAsyncDisposable
         var server = new CallServer(quotaBytes, answerPatience ?? Eventually.Deadline);
         server.Clock.Promote(Term, TimeSpan.Zero);
         await server._server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
-        server._channel = GrpcChannel.ForAddress(server.Address);
+        server._channel = new ClientChannel(server.Address);
         return server;
     }
 

@@ -1,7 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 
 namespace Kv.Node.Tests.Calls;
 
@@ -28,7 +28,7 @@ public sealed class SlowWatchClientTests
     public async Task Requests_are_not_read_while_the_client_reads_no_responses(string what, WatchRequest request)
     {
         await using WatchServer server = await WatchServer.StartAsync();
-        using GrpcChannel channel = server.Connect();
+        using ClientChannel channel = server.Connect();
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call = new Watch.WatchClient(channel).Watch();
         await call.RequestStream.WriteAsync(Create("first"));
         Task asking = AskAsync(call, request);
@@ -46,7 +46,7 @@ public sealed class SlowWatchClientTests
     public async Task A_slow_client_does_not_affect_other_clients()
     {
         await using WatchServer server = await WatchServer.StartAsync();
-        using GrpcChannel channel = server.Connect();
+        using ClientChannel channel = server.Connect();
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> silent = new Watch.WatchClient(channel).Watch();
         Task asking = AskAsync(silent, Create("k"));
         await Eventually.SettlesAsync(() => server.Received);
@@ -70,7 +70,7 @@ public sealed class SlowWatchClientTests
         const int Revisions = 400;
         const int ValueBytes = 64 * 1024;
         await using WatchServer server = await WatchServer.StartAsync();
-        using GrpcChannel channel = server.Connect();
+        using ClientChannel channel = server.Connect();
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> slow = new Watch.WatchClient(channel).Watch();
         await slow.RequestStream.WriteAsync(Create("k"));
         Assert.True((await NextAsync(slow)).Created);

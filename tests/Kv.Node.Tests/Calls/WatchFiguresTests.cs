@@ -1,7 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Server.Metrics;
 
 namespace Kv.Node.Tests.Calls;
@@ -12,7 +12,7 @@ public sealed class WatchFiguresTests
     public async Task Send_durations_are_recorded_by_response_type()
     {
         await using WatchServer server = await WatchServer.StartAsync();
-        using GrpcChannel channel = server.Connect();
+        using ClientChannel channel = server.Connect();
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call = new Watch.WatchClient(channel).Watch();
         await call.RequestStream.WriteAsync(new WatchRequest
         {
@@ -38,7 +38,7 @@ public sealed class WatchFiguresTests
     public async Task A_malformed_request_ends_the_stream_and_is_counted()
     {
         await using WatchServer server = await WatchServer.StartAsync();
-        using GrpcChannel channel = server.Connect();
+        using ClientChannel channel = server.Connect();
         var garbage = new Method<byte[], WatchResponse>(
             MethodType.DuplexStreaming,
             "etcdserverpb.Watch",

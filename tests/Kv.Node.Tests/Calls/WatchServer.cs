@@ -1,6 +1,7 @@
 using System.Net;
 using Grpc.Net.Client;
 using Kv.Grpc;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Store;
 using Kv.Server.Calls;
 using Kv.Server.Metrics;
@@ -57,7 +58,7 @@ internal sealed class WatchServer : IAsyncDisposable
     }
 
     /// <summary>Opens a new connection with the smallest flow-control window that the client allows.</summary>
-    public GrpcChannel Connect() => GrpcChannel.ForAddress(
+    public ClientChannel Connect() => new(
         Address,
         new GrpcChannelOptions
         {

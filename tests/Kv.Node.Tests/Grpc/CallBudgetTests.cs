@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 using System.Net.Sockets;
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Net.Client;
 using Kv.Grpc;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Calls;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
@@ -25,7 +25,7 @@ public sealed class CallBudgetTests
     {
         CallBudget budget = Budget(calls: 1);
         await using NotesServer server = await StartAsync(budget);
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         var client = new Notes.NotesClient(channel);
         using var stop = new CancellationTokenSource();
         AsyncUnaryCall<Note> waiting = client.EchoAsync(new Note { Text = "wait" }, cancellationToken: stop.Token);
@@ -49,7 +49,7 @@ public sealed class CallBudgetTests
     {
         CallBudget budget = Budget(calls: 0, bytes: 1);
         await using NotesServer server = await StartAsync(budget, method => method.Name == "Echo");
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         var client = new Notes.NotesClient(channel);
 
         Assert.Equal(LargeBytes, (await client.EchoAsync(Large())).Payload.Length);
@@ -92,7 +92,7 @@ public sealed class CallBudgetTests
         new StreamEndReader(greedy).Await(1);
         Assert.Equal(1, budget.Refused(CallLimit.ConnectionBytes));
 
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         await new Notes.NotesClient(channel).EchoAsync(Large());
     }
 
@@ -124,7 +124,7 @@ public sealed class CallBudgetTests
     {
         CallBudget budget = Budget();
         await using NotesServer server = await StartAsync(budget);
-        using GrpcChannel channel = server.Channel(new() { MaxReceiveMessageSize = 1000 });
+        using ClientChannel channel = server.Channel(new() { MaxReceiveMessageSize = 1000 });
         var client = new Notes.NotesClient(channel);
         foreach (string text in new[] { "", "refuse", "fault", "set status", "headers", "large" })
         {

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
@@ -10,7 +10,7 @@ public sealed class CancellationTests : IAsyncLifetime
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     private NotesServer _server = null!;
-    private GrpcChannel _channel = null!;
+    private ClientChannel _channel = null!;
     private Notes.NotesClient _client = null!;
 
     public async ValueTask InitializeAsync()
@@ -119,7 +119,7 @@ public sealed class CancellationTests : IAsyncLifetime
     [Fact]
     public async Task A_channel_can_throw_OperationCanceledException()
     {
-        using GrpcChannel channel = _server.Channel(new() { ThrowOperationCanceledOnCancellation = true });
+        using ClientChannel channel = _server.Channel(new() { ThrowOperationCanceledOnCancellation = true });
         using var cancelled = new CancellationTokenSource();
         AsyncUnaryCall<Note> call = new Notes.NotesClient(channel).EchoAsync(
             new Note { Text = "wait" },

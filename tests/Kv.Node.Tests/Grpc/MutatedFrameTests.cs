@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Grpc.Core;
-using Grpc.Net.Client;
 using Kv.Grpc;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
 
@@ -36,7 +36,7 @@ public sealed class MutatedFrameTests
         for (int connection = 0; connection < Connections; connection++)
             Send(server.Port, [], [Altered(RawHttp2.Opening(), random)], random);
 
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         Assert.Equal(seed, (await new Notes.NotesClient(channel).EchoAsync(new Note { Number = seed })).Number);
         Assert.Empty(server.Faults);
         await server.Server.StopAsync(Patience).WaitAsync(Patience);

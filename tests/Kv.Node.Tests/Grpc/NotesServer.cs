@@ -2,6 +2,7 @@ using System.Net;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Grpc;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
@@ -50,8 +51,7 @@ public sealed class NotesServer : Notes.NotesBase, IAsyncDisposable
         return server;
     }
 
-    public GrpcChannel Channel(GrpcChannelOptions? options = null) =>
-        GrpcChannel.ForAddress(Address, options ?? new GrpcChannelOptions());
+    public ClientChannel Channel(GrpcChannelOptions? options = null) => new(Address, options);
 
     public GrpcMethod Method(string name) =>
         Server.Methods.Single(method => method.Path.EndsWith($"Notes/{name}", StringComparison.Ordinal));

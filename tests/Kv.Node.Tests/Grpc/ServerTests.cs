@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Grpc.Core;
-using Grpc.Net.Client;
 using Kv.Grpc;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
@@ -150,7 +150,7 @@ public sealed class ServerTests
             socket.LingerState = new LingerOption(enable: number % 2 == 0, seconds: 0); // half send RST
         }
 
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         Assert.Equal(1, (await new Notes.NotesClient(channel).EchoAsync(new Note { Number = 1 })).Number);
         await server.Server.StopAsync(Patience).WaitAsync(Patience);
     }
@@ -159,13 +159,13 @@ public sealed class ServerTests
     public async Task Stop_drains_running_calls_and_rejects_new_ones()
     {
         await using NotesServer server = await NotesServer.StartAsync();
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         using AsyncDuplexStreamingCall<Note, Note> call = new Notes.NotesClient(channel).Talk();
         await call.RequestStream.WriteAsync(new Note { Number = 1 });
         Assert.True(await call.ResponseStream.MoveNext());
 
         Task stopped = server.Server.StopAsync(Patience);
-        using GrpcChannel late = server.Channel();
+        using ClientChannel late = server.Channel();
         RpcException refused = await Assert.ThrowsAsync<RpcException>(async () =>
             await new Notes.NotesClient(late).EchoAsync(new Note()));
         Assert.Equal(StatusCode.Unavailable, refused.StatusCode);
@@ -183,7 +183,7 @@ public sealed class ServerTests
     public async Task Stop_waits_no_longer_than_the_grace_period()
     {
         await using NotesServer server = await NotesServer.StartAsync();
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         AsyncUnaryCall<Note> call = new Notes.NotesClient(channel).EchoAsync(new Note { Text = "wait" });
         await server.Arrived.WaitAsync(Patience);
 

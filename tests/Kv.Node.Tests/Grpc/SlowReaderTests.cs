@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
@@ -18,7 +18,7 @@ public sealed class SlowReaderTests
     {
         await using NotesServer server = await NotesServer.StartAsync();
         using var handler = new SocketsHttpHandler { InitialHttp2StreamWindowSize = 65_535 };
-        using GrpcChannel channel = server.Channel(new() { HttpHandler = handler });
+        using ClientChannel channel = server.Channel(new() { HttpHandler = handler });
         var client = new Notes.NotesClient(channel);
         AsyncServerStreamingCall<Note> call = client.Count(new Note { Text = "flood", Number = MessageBytes });
         await server.Arrived.WaitAsync(Patience);
@@ -58,7 +58,7 @@ public sealed class SlowReaderTests
     {
         const int Messages = 20_000; // two or three bytes each
         await using NotesServer server = await NotesServer.StartAsync();
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         using AsyncServerStreamingCall<Note> call =
             new Notes.NotesClient(channel).Count(new Note { Text = "hinted", Number = Messages });
         for (int number = 1; number <= Messages / 2; number++)

@@ -1,7 +1,7 @@
 using System.Text;
 using Grpc.Core;
-using Grpc.Net.Client;
 using Kv.Grpc;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Node.Tests.Logging;
@@ -27,7 +27,7 @@ public sealed class CallObserverTests : IDisposable
     public async Task Calls_are_counted_by_client_API_version()
     {
         await using NotesServer server = await StartAsync(slow: TimeSpan.FromDays(1));
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         var client = new Notes.NotesClient(channel);
         await client.EchoAsync(new Note(), new Metadata { { Version, "3.5" } });
         await client.EchoAsync(new Note(), new Metadata { { Version, "3.5" } });
@@ -72,7 +72,7 @@ public sealed class CallObserverTests : IDisposable
     public async Task A_call_that_requires_a_leader_is_rejected_without_one()
     {
         await using NotesServer server = await StartAsync(slow: TimeSpan.FromDays(1));
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         var client = new Notes.NotesClient(channel);
         var wish = new Metadata { { "hasleader", "true" } };
         RpcException refused = await Assert.ThrowsAsync<RpcException>(
@@ -87,7 +87,7 @@ public sealed class CallObserverTests : IDisposable
     public async Task A_slow_call_is_logged_with_its_sizes_and_remote_address()
     {
         await using NotesServer server = await StartAsync(slow: TimeSpan.Zero);
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         var client = new Notes.NotesClient(channel);
         await client.EchoAsync(new Note { Text = "text" });
         await Calls.Eventually.HoldsAsync(() => _log.Lines.Count == 1, "the call is told");
@@ -102,7 +102,7 @@ public sealed class CallObserverTests : IDisposable
     public async Task All_calls_are_timed_by_method_if_asked_to()
     {
         await using NotesServer server = await StartAsync(slow: TimeSpan.FromDays(1));
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         var client = new Notes.NotesClient(channel);
         await client.EchoAsync(new Note());
         await Calls.Eventually.HoldsAsync(() => Page.Contains("grpc_server_handling_seconds_count{"), "it is timed");

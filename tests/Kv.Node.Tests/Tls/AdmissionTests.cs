@@ -1,6 +1,6 @@
 using System.Security.Authentication;
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
 
@@ -33,8 +33,8 @@ public sealed class AdmissionTests
     public async Task A_service_sees_the_common_name_of_the_client()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(SecuredServer.DemandsClients);
-        using GrpcChannel alice = server.Channel(server.Authority.Issue("alice"));
-        using GrpcChannel bob = server.Channel(server.Authority.Issue("bob", Allowed));
+        using ClientChannel alice = server.Channel(server.Authority.Issue("alice"));
+        using ClientChannel bob = server.Channel(server.Authority.Issue("bob", Allowed));
 
         for (int call = 0; call < 3; call++)
         {
@@ -44,7 +44,7 @@ public sealed class AdmissionTests
 
         Assert.Equal("", await server.EchoAsync("who", server.Authority.Issue("O=root")));
 
-        static async Task<string> WhoAsync(GrpcChannel channel) =>
+        static async Task<string> WhoAsync(ClientChannel channel) =>
             (await new Notes.NotesClient(channel).EchoAsync(new Note { Text = "who" })).Text;
     }
 

@@ -3,8 +3,8 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Grpc.Core;
-using Grpc.Net.Client;
 using Kv.Grpc;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Server.Peers.Outbound;
 using Kv.Server.Tls;
@@ -29,7 +29,7 @@ public sealed class ClientTlsTests
     public async Task A_channel_trusts_its_authority_and_no_other()
     {
         await using SecuredServer server = await SecuredServer.StartAsync();
-        using GrpcChannel channel = server.Channel(authority: new TestAuthority());
+        using ClientChannel channel = server.Channel(authority: new TestAuthority());
 
         var refused = await Assert.ThrowsAsync<RpcException>(async () =>
             await new Notes.NotesClient(channel).EchoAsync(new Note()));

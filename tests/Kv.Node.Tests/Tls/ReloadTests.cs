@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
 
@@ -14,7 +14,7 @@ public sealed class ReloadTests
     public async Task New_connections_see_the_new_certificate_and_old_ones_go_on()
     {
         await using SecuredServer server = await SecuredServer.StartAsync();
-        using GrpcChannel channel = server.Channel();
+        using ClientChannel channel = server.Channel();
         using AsyncDuplexStreamingCall<Note, Note> talk = new Notes.NotesClient(channel).Talk();
         await EchoesAsync(talk, 1);
         Assert.Equal("CN=server", await server.ShownAsync());

@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Grpc.Core;
-using Grpc.Net.Client;
 using Kv.Grpc;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Configuration;
 using Kv.Node.Tests.Grpc;
 using Kv.Node.Tests.Grpc.Proto;
@@ -52,18 +52,15 @@ internal sealed class SecuredServer : IAsyncDisposable
         return server;
     }
 
-    public GrpcChannel Channel(TestCertificate? client = null, TestAuthority? authority = null) =>
-        Notes.Channel(new GrpcChannelOptions
-        {
-            Credentials = new SslCredentials(
-                (authority ?? Authority).Pem,
-                client is null ? null : new KeyCertificatePair(client.ChainPem, client.KeyPem)),
-        });
+    public ClientChannel Channel(TestCertificate? client = null, TestAuthority? authority = null) =>
+        Notes.Channel(ChannelTls.CreateOptions(
+            (authority ?? Authority).Pem,
+            client is null ? null : new KeyCertificatePair(client.ChainPem, client.KeyPem)));
 
     /// <summary>Calls Echo on a new connection and returns the response text.</summary>
     public async Task<string> EchoAsync(string text, TestCertificate? client = null)
     {
-        using GrpcChannel channel = Channel(client);
+        using ClientChannel channel = Channel(client);
         return (await new Notes.NotesClient(channel).EchoAsync(new Note { Text = text })).Text;
     }
 

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Grpc.Health.V1;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;
@@ -77,7 +77,7 @@ internal sealed class Probe(
 
     private async Task<string?> CheckAsync(JsonObject grpc, CancellationToken cancelled)
     {
-        using var channel = GrpcChannel.ForAddress($"http://{address}:{PortOf(grpc)}");
+        using var channel = new ClientChannel($"http://{address}:{PortOf(grpc)}");
         HealthCheckResponse answer = await new Health.HealthClient(channel).CheckAsync(
             new HealthCheckRequest { Service = grpc.Text("service") ?? "" }, cancellationToken: cancelled);
         return answer.Status == HealthCheckResponse.Types.ServingStatus.Serving ? null

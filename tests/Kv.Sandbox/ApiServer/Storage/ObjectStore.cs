@@ -5,6 +5,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Sandbox.Json;
 using Mvccpb;
 
@@ -17,13 +18,13 @@ internal sealed class ObjectStore : IDisposable
     private const int MessageBytesMax = 64 * 1024 * 1024;
     private const string CompactedText = "required revision has been compacted";
 
-    private readonly GrpcChannel _channel;
+    private readonly ClientChannel _channel;
     private readonly KV.KVClient _kv;
     private readonly Watch.WatchClient _watch;
 
     public ObjectStore(Uri node)
     {
-        _channel = GrpcChannel.ForAddress(
+        _channel = new ClientChannel(
             node, new GrpcChannelOptions { MaxReceiveMessageSize = MessageBytesMax });
         _kv = new KV.KVClient(_channel);
         _watch = new Watch.WatchClient(_channel);

@@ -2,7 +2,7 @@ using System.Buffers;
 using Grpc.Core;
 using Kv.Grpc.Wire;
 
-namespace Kv.Grpc.Client;
+namespace Kv.Grpc.Local;
 
 /// <summary>Serializes a request message with its gRPC prefix. The serializer usually announces the length first, so
 /// the buffer rarely has to grow.</summary>
@@ -12,11 +12,11 @@ internal sealed class ClientFrame : SerializationContext
 
     private ArrayBufferWriter<byte>? _buffer;
 
-    public static ReadOnlyMemory<byte> Of<T>(Marshaller<T> marshaller, T message, bool compresses, int? maxBytes)
+    public static ReadOnlyMemory<byte> Of<T>(Marshaller<T> marshaller, T message)
     {
         var frame = new ClientFrame();
         marshaller.ContextualSerializer(message, frame);
-        return frame.Finish(compresses, maxBytes);
+        return frame.Finish();
     }
 
     public override void SetPayloadLength(int payloadLength) => Begin(payloadLength);
@@ -37,25 +37,10 @@ internal sealed class ClientFrame : SerializationContext
         return _buffer;
     }
 
-    private ReadOnlyMemory<byte> Finish(bool compresses, int? maxBytes)
+    private ReadOnlyMemory<byte> Finish()
     {
         ArrayBufferWriter<byte> buffer = _buffer ?? Begin(payloadLength: 0);
         int length = buffer.WrittenCount - MessageFrame.PrefixBytes;
-        if (length > maxBytes)
-        {
-            throw new RpcException(new Status(
-                StatusCode.ResourceExhausted,
-                $"trying to send message larger than max ({length} vs. {maxBytes})"));
-        }
-
-        if (compresses)
-        {
-            ReadOnlyMemory<byte> compressed = Gzip.Compress(buffer.WrittenSpan[MessageFrame.PrefixBytes..]);
-            byte[] frame = new byte[MessageFrame.PrefixBytes + compressed.Length];
-            MessageFrame.WritePrefix(frame, isCompressed: true, (uint)compressed.Length);
-            compressed.CopyTo(frame.AsMemory(MessageFrame.PrefixBytes));
-            return frame;
-        }
 
         // The buffer is not shared, so the prefix can be written in place.
         Memory<byte> written = System.Runtime.InteropServices.MemoryMarshal.AsMemory(buffer.WrittenMemory);

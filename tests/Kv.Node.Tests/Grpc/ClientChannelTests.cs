@@ -2,72 +2,65 @@ using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
 
-/// <summary>Tests channels with several server addresses.</summary>
-public sealed class FailoverTests
+/// <summary>Tests the behavior that <see cref="ClientChannel"/> adds to Grpc.Net.Client.</summary>
+public sealed class ClientChannelTests
 {
     [Fact]
-    public async Task Calls_go_to_the_servers_in_turn()
-    {
-        await using NotesServer first = await NotesServer.StartAsync();
-        await using NotesServer second = await NotesServer.StartAsync();
-        using var channel = GrpcChannel.ForAddresses([first.Address, second.Address]);
-        var client = new Notes.NotesClient(channel);
-        for (int number = 0; number < 10; number++)
-            await client.EchoAsync(new Note());
-
-        Assert.Equal(5, first.Method("Echo").Counts.Started);
-        Assert.Equal(5, second.Method("Echo").Counts.Started);
-    }
-
-    [Fact]
-    public async Task Calls_of_every_kind_skip_an_unreachable_server()
-    {
-        await using NotesServer server = await NotesServer.StartAsync();
-        using var channel = GrpcChannel.ForAddresses([Nowhere(), server.Address, Nowhere()]);
-        var client = new Notes.NotesClient(channel);
-
-        for (int round = 0; round < 5; round++)
-        {
-            Assert.Equal(round, (await client.EchoAsync(new Note { Number = round })).Number);
-            using AsyncServerStreamingCall<Note> count = client.Count(new Note { Number = 3 });
-            Assert.Equal(3, await count.ResponseStream.ReadAllAsync().CountAsync());
-            using AsyncClientStreamingCall<Note, Note> sum = client.Sum();
-            await sum.RequestStream.WriteAsync(new Note { Number = 5 });
-            await sum.RequestStream.CompleteAsync();
-            Assert.Equal(5, (await sum).Number);
-        }
-    }
-
-    [Fact]
-    public async Task Without_a_server_a_call_is_unavailable()
-    {
-        using var channel = GrpcChannel.ForAddresses([Nowhere(), Nowhere()]);
-
-        RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () =>
-            await new Notes.NotesClient(channel).EchoAsync(new Note()));
-        Assert.Equal(StatusCode.Unavailable, thrown.StatusCode);
-        Assert.NotNull(thrown.Status.DebugException);
-    }
-
-    [Fact]
-    public async Task A_call_may_wait_for_its_server_to_come()
+    public async Task The_first_call_after_a_server_starts_succeeds()
     {
         string address = Nowhere();
-        using var channel = GrpcChannel.ForAddress(address);
-        DateTime soon = TimeProvider.System.GetUtcNow().UtcDateTime + TimeSpan.FromSeconds(20);
-        AsyncUnaryCall<Note> call = new Notes.NotesClient(channel).EchoAsync(
-            new Note { Number = 1 },
-            new CallOptions(deadline: soon).WithWaitForReady());
+        using var channel = new ClientChannel(address);
+        var client = new Notes.NotesClient(channel);
+        for (int attempt = 0; attempt < 3; attempt++)
+            await FailsAsync(StatusCode.Unavailable, async () => await client.EchoAsync(new Note()));
 
         await using var server = new Kv.Grpc.GrpcServer(new Kv.Grpc.GrpcServerOptions());
         server.AddUnary("/kv.test.Notes/Echo", RawEcho.AnswerAsync);
         await server.StartAsync([IPEndPoint.Parse(address["http://".Length..])]);
 
-        Assert.Equal(1, (await call).Number);
+        Assert.Equal(1, (await client.EchoAsync(new Note { Number = 1 })).Number);
+    }
+
+    [Fact]
+    public async Task Calls_to_a_server_that_stops_are_unavailable()
+    {
+        await using NotesServer server = await NotesServer.StartAsync();
+        using ClientChannel channel = server.Channel();
+        var client = new Notes.NotesClient(channel);
+        using AsyncUnaryCall<Note> unary = client.EchoAsync(new Note { Text = "wait" });
+        await server.Arrived;
+        using AsyncDuplexStreamingCall<Note, Note> talk = client.Talk();
+        await talk.RequestStream.WriteAsync(new Note());
+        Assert.True(await talk.ResponseStream.MoveNext());
+
+        await server.Server.StopAsync(TimeSpan.Zero);
+
+        await FailsAsync(StatusCode.Unavailable, () => unary.ResponseAsync);
+        await FailsAsync(StatusCode.Unavailable, () => talk.ResponseStream.MoveNext());
+        await FailsAsync(StatusCode.Unavailable, () => talk.RequestStream.WriteAsync(new Note()));
+    }
+
+    [Fact]
+    public async Task A_failed_handshake_is_unavailable()
+    {
+        await using NotesServer server = await NotesServer.StartAsync();
+        using var channel = new ClientChannel($"https://127.0.0.1:{server.Port}");
+
+        await FailsAsync(StatusCode.Unavailable, async () => await new Notes.NotesClient(channel).EchoAsync(new()));
+    }
+
+    [Fact]
+    public async Task A_call_on_a_disposed_channel_is_cancelled()
+    {
+        var channel = new ClientChannel(Nowhere());
+        channel.Dispose();
+
+        await FailsAsync(StatusCode.Cancelled, async () => await new Notes.NotesClient(channel).EchoAsync(new()));
     }
 
     [Theory]
@@ -84,7 +77,7 @@ public sealed class FailoverTests
         });
         await server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
         using var handler = new ChangedContentType(new SocketsHttpHandler());
-        using var channel = GrpcChannel.ForAddress(
+        using var channel = new ClientChannel(
             $"http://{server.EndPoints[0]}",
             new GrpcChannelOptions { HttpHandler = handler });
 
@@ -102,7 +95,7 @@ public sealed class FailoverTests
             ConnectCallback = (_, stop) => new(new TaskCompletionSource<Stream>().Task.WaitAsync(stop)),
         };
         using var channel =
-            GrpcChannel.ForAddress("http://127.0.0.1:1", new GrpcChannelOptions { HttpHandler = handler });
+            new ClientChannel("http://127.0.0.1:1", new GrpcChannelOptions { HttpHandler = handler });
 
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () =>
             await new Notes.NotesClient(channel).EchoAsync(new Note()));
@@ -119,7 +112,7 @@ public sealed class FailoverTests
         });
         await server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
         using var handler = new ChangedContentType(new SocketsHttpHandler());
-        using var channel = GrpcChannel.ForAddress(
+        using var channel = new ClientChannel(
             $"http://{server.EndPoints[0]}",
             new GrpcChannelOptions { HttpHandler = handler });
         var client = new Notes.NotesClient(channel);
@@ -134,23 +127,8 @@ public sealed class FailoverTests
         Assert.Equal(StatusCode.Internal, thrown.StatusCode);
     }
 
-    [Fact]
-    public async Task Credentials_add_to_the_headers_of_each_call()
-    {
-        await using NotesServer server = await NotesServer.StartAsync();
-        using GrpcChannel channel = server.Channel();
-        var token = CallCredentials.FromInterceptor((context, metadata) =>
-        {
-            metadata.Add("echo-token", context.MethodName);
-            return Task.CompletedTask;
-        });
-        using AsyncUnaryCall<Note> call = new Notes.NotesClient(channel).EchoAsync(
-            new Note(),
-            new CallOptions(credentials: token));
-        await call;
-
-        Assert.Equal("Echo", call.GetTrailers().GetValue("echo-token"));
-    }
+    private static async Task FailsAsync(StatusCode code, Func<Task> call) =>
+        Assert.Equal(code, (await Assert.ThrowsAsync<RpcException>(call)).StatusCode);
 
     /// <summary>Returns an address with no listener, by binding a free port and releasing it.</summary>
     private static string Nowhere()

@@ -1,5 +1,0 @@
-using Grpc.Core;
-
-namespace Kv.Grpc.Client;
-
-internal sealed record CallOutcome(Status Status, Metadata Trailers);
