@@ -32,7 +32,8 @@ internal enum StreamSignals
 [SuppressMessage("Reliability", "CA2012:Use ValueTasks correctly",
     Justification = "An awaiter that is kept is asked once, after it has said that it is done.")]
 internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<GrpcCall>, IRequestBodyPipeFeature,
-    IHttpResponseBodyFeature, IHttpResponseTrailersFeature, IHttpRequestLifetimeFeature, IHttpResetFeature
+    IHttpResponseBodyFeature, IHttpResponseTrailersFeature, IHttpRequestLifetimeFeature, IHttpResetFeature,
+    IResumableStream
 {
     private readonly RequestBody _request;
     private readonly HttpRequestFeature _requestFeature;
@@ -69,6 +70,8 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     }
 
     public Http2Connection Connection { get; }
+
+    object IResumableStream.Connection => Connection;
 
     public GrpcCall? HostContext { get; set; }
 
@@ -285,6 +288,10 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     }
 
     // The members below are thread-safe.
+
+    public void Queue() => Connection.Queue(this);
+
+    public void WakeConnection() => Connection.Wake();
 
     /// <summary>Adds signals. Returns true if none were pending, in which case the stream must be queued for the I/O
     /// loop.</summary>

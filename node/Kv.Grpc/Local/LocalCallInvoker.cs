@@ -8,19 +8,19 @@ namespace Kv.Grpc.Local;
 /// </summary>
 public sealed class LocalCallInvoker : CallInvoker
 {
-    private readonly GrpcServer _server;
+    private readonly Func<CallApplication> _application;
     private readonly ITlsConnectionFeature? _certificate;
 
-    internal LocalCallInvoker(GrpcServer server, ITlsConnectionFeature? certificate = null)
+    internal LocalCallInvoker(Func<CallApplication> application, ITlsConnectionFeature? certificate = null)
     {
-        _server = server;
+        _application = application;
         _certificate = certificate;
     }
 
     /// <summary>Returns an invoker whose calls carry the client certificate of the given incoming call. That call's
     /// metadata is not forwarded.</summary>
     public LocalCallInvoker For(ServerCallContext caller) =>
-        new(_server, (caller as GrpcCall)?.Transport.Features?.Get<ITlsConnectionFeature>());
+        new(_application, (caller as GrpcCall)?.Transport.Features?.Get<ITlsConnectionFeature>());
 
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
@@ -30,7 +30,7 @@ public sealed class LocalCallInvoker : CallInvoker
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
         var call = new LocalCall<TRequest, TResponse>(method, options, _certificate);
-        call.StartSingle(_server.Application, request);
+        call.StartSingle(_application(), request);
         return new AsyncUnaryCall<TResponse>(
             call.ReadOnlyAsync(), NoMetadata, () => call.Status, static () => [], static () => { });
     }
@@ -40,7 +40,7 @@ public sealed class LocalCallInvoker : CallInvoker
     public Task<LocalResponseReader> AnswerAsync(Method<byte[], byte[]> method, CallOptions options, byte[] request)
     {
         var call = new LocalCall<byte[], byte[]>(method, options, _certificate);
-        call.StartSingle(_server.Application, request);
+        call.StartSingle(_application(), request);
         return LocalResponseReader.BeginAsync(call);
     }
 
@@ -48,7 +48,7 @@ public sealed class LocalCallInvoker : CallInvoker
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
         var call = new LocalCall<TRequest, TResponse>(method, options, _certificate);
-        call.StartSingle(_server.Application, request);
+        call.StartSingle(_application(), request);
         return new AsyncServerStreamingCall<TResponse>(
             call, NoMetadata, () => call.Status, static () => [], call.Dispose);
     }
@@ -61,7 +61,7 @@ public sealed class LocalCallInvoker : CallInvoker
         Method<TRequest, TResponse> method, string? host, CallOptions options)
     {
         var call = new LocalCall<TRequest, TResponse>(method, options, _certificate);
-        call.Start(_server.Application);
+        call.Start(_application());
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(
             call, call, NoMetadata, () => call.Status, static () => [], call.Dispose);
     }

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Grpc.Core;
-using Kv.Grpc.Http2;
 using Kv.Grpc.Wire;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Abstractions;
@@ -10,9 +9,9 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc;
 
-/// <summary>The entry point for requests from Kestrel and <see cref="Http2Server"/>. It separates gRPC from other HTTP
-/// and finds the handler. There is no middleware and no HttpContext. A call's objects are attached to the stream object
-/// and reused with it.</summary>
+/// <summary>The entry point for all requests. It separates gRPC from other HTTP, finds the method, and applies
+/// admission and the budget before a raw handler or ASP.NET Core gets the call. There is no HttpContext at this point.
+/// A call's objects are attached to the stream object and reused with it.</summary>
 internal sealed class CallApplication(GrpcServerOptions options, MethodTable methods) : IHttpApplication<GrpcCall>
 {
     private const string GrpcContentType = "application/grpc";

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Diagnostics;
 using Grpc.Core;
 using Kv.Grpc.Wire;
@@ -17,7 +16,6 @@ public sealed class GrpcCall : ServerCallContext
     private static readonly StringValues ContentType = "application/grpc";
 
     private readonly CallCancellation _cancellation = new();
-    private readonly ReadingContext _reading = new();
     private ICallObserver? _observer;
     private Metadata? _requestHeaders;
     private Metadata? _responseTrailers;
@@ -176,19 +174,6 @@ public sealed class GrpcCall : ServerCallContext
     /// <summary>Reserves memory for the response until it has been sent. Returns false if the budget is exhausted; the
     /// call must then be rejected.</summary>
     public bool TryHold(long bytes) => Share.TryHold(bytes);
-
-    internal T Deserialize<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> payload, string problem)
-    {
-        CountReceived(payload.Length);
-        try
-        {
-            return _reading.Deserialize(marshaller, payload);
-        }
-        catch (Exception fault) when (fault is not RpcException)
-        {
-            throw new RpcException(new Status(StatusCode.Internal, $"{problem}: {fault.Message}"));
-        }
-    }
 
     internal void CountReceived(long bytes)
     {

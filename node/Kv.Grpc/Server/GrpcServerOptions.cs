@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Microsoft.Extensions.Logging;
 
 namespace Kv.Grpc;
 
@@ -60,9 +59,6 @@ public sealed record GrpcServerOptions
 
     /// <summary>Handles all non-gRPC requests. If null, they get 404.</summary>
     public PlainHttpMethod? PlainHttp { get; init; }
-
-    /// <summary>Receives Kestrel's connection logs. Off by default, which is fastest.</summary>
-    public ILoggerFactory? Logs { get; init; }
 
     /// <summary>An optional observer that is notified of every call.</summary>
     public ICallObserver? Observer { get; init; }

@@ -25,12 +25,12 @@ public sealed class MessageWriter : IBufferWriter<byte>
     private long _taken;
     private long _declared = Undeclared;
 
-    internal MessageWriter() => Context = new WritingContext(this);
+    internal MessageWriter()
+    {
+    }
 
     /// <summary>The number of message bytes written so far.</summary>
     public long Length => _taken + _used - (_prefix.IsEmpty ? 0 : MessageFrame.PrefixBytes);
-
-    internal WritingContext Context { get; }
 
     /// <summary>Whether any bytes of this call have been committed to the pipe.</summary>
     internal bool HasSent { get; private set; }

@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Kv.Grpc.Http2;
 
 namespace Kv.Grpc;
 
@@ -15,14 +14,14 @@ public sealed class WaitingCalls(object what)
     public static readonly Status Waits = new((StatusCode)(-1), "");
 
     private readonly Lock _gate = new();
-    private List<Http2Stream>? _streams = [];
+    private List<IResumableStream>? _streams = [];
 
     /// <summary>Parks a call. Returns false if the call cannot be parked or the event has already happened; the handler
     /// must then await the event itself.</summary>
     public bool TryAdd(GrpcCall call)
     {
         ArgumentNullException.ThrowIfNull(call);
-        if (call.IsAwaited || call.Transport.Features is not Http2Stream stream)
+        if (call.IsAwaited || call.Transport.Features is not IResumableStream stream)
             return false;
         lock (_gate)
         {
@@ -37,20 +36,20 @@ public sealed class WaitingCalls(object what)
     /// <summary>Reruns the parked calls. No calls can be added afterwards.</summary>
     public void Resume()
     {
-        List<Http2Stream>? streams;
+        List<IResumableStream>? streams;
         lock (_gate)
             (streams, _streams) = (_streams, null);
         if (streams is null)
             return;
 
         // Queue all calls before waking any connection, so that each connection handles its calls in one batch.
-        foreach (Http2Stream stream in streams)
-            stream.Connection.Queue(stream);
-        Http2Connection? last = null;
-        foreach (Http2Stream stream in streams)
+        foreach (IResumableStream stream in streams)
+            stream.Queue();
+        object? last = null;
+        foreach (IResumableStream stream in streams)
         {
             if (!ReferenceEquals(stream.Connection, last))
-                stream.Connection.Wake();
+                stream.WakeConnection();
             last = stream.Connection;
         }
     }

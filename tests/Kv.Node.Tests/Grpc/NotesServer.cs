@@ -113,12 +113,8 @@ public sealed class NotesServer : Notes.NotesBase, IAsyncDisposable
             return;
         }
 
-        if (request.Text == "hinted")
-            responseStream.WriteOptions = new WriteOptions(WriteFlags.BufferHint);
         for (long number = 1; number <= request.Number; number++)
             await responseStream.WriteAsync(new Note { Number = number });
-        if (request.Text == "hinted")
-            await WaitForCancelAsync(context);
         if (request.Text == "then refuse")
             throw new RpcException(new Status(StatusCode.Aborted, "refused"), new Metadata { { "after", "all" } });
     }

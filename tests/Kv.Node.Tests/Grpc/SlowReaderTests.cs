@@ -52,22 +52,6 @@ public sealed class SlowReaderTests
         await server.Cancelled.WaitAsync(Patience);
     }
 
-    /// <summary>Messages written with a buffer hint are held back, but only up to a size limit.</summary>
-    [Fact]
-    public async Task Messages_with_BufferHint_are_flushed_when_enough_accumulate()
-    {
-        const int Messages = 20_000; // two or three bytes each
-        await using NotesServer server = await NotesServer.StartAsync();
-        using ClientChannel channel = server.Channel();
-        using AsyncServerStreamingCall<Note> call =
-            new Notes.NotesClient(channel).Count(new Note { Text = "hinted", Number = Messages });
-        for (int number = 1; number <= Messages / 2; number++)
-        {
-            Assert.True(await call.ResponseStream.MoveNext().WaitAsync(Patience));
-            Assert.Equal(number, call.ResponseStream.Current.Number);
-        }
-    }
-
     private static async Task<long> SettlesAsync(NotesServer server)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));

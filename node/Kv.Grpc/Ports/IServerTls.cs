@@ -8,7 +8,7 @@ namespace Kv.Grpc;
 /// certificates can be replaced while the server runs.</summary>
 public interface IServerTls
 {
-    /// <summary>Performs the TLS handshake on a new connection. Must offer <see cref="GrpcServer.TlsProtocols"/>.
+    /// <summary>Performs the TLS handshake on a new connection. Must offer <c>GrpcServer.TlsProtocols</c>.
     /// </summary>
     /// <param name="connection">Must be left open when the TLS stream is disposed, even after a failed handshake.
     /// </param>

@@ -1,7 +1,7 @@
 using System.Buffers;
 using Grpc.Core;
 
-namespace Kv.Grpc.Wire;
+namespace Kv.Grpc.Local;
 
 /// <summary>Passes a message to a marshaller without copying it. One instance is reused for all messages of a call.
 /// </summary>

@@ -8,13 +8,14 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 
 namespace Kv.Grpc;
 
-/// <summary>Builds Kestrel through its dependency injection container. Constructed directly, Kestrel gets a memory pool
-/// that never reuses buffers. The container is not used once the server runs.</summary>
-internal sealed class KestrelHost : IAsyncDisposable
+/// <summary>Builds the ASP.NET Core application of a <see cref="GrpcServer"/>. It starts from the empty builder, so it
+/// reads no ASPNETCORE_ variables or appsettings files and logs nothing.</summary>
+internal static class ServerHost
 {
     private const int TcpKeepAliveSeconds = 15; // Go's default
 
@@ -22,31 +23,55 @@ internal sealed class KestrelHost : IAsyncDisposable
     // immediately.
     private static readonly TimeSpan IdleMax = TimeSpan.FromDays(3650);
 
-    private readonly WebApplication _container;
-
-    public KestrelHost(GrpcServerOptions options)
+    public static WebApplication Build(
+        GrpcServerOptions options, MethodBinder methods, IEnumerable<GrpcEndPoint> endPoints)
     {
         // The default content root is the working directory, which may have been deleted.
         WebApplicationBuilder builder =
             WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = "/" });
+        builder.Services.AddSingleton<IHostLifetime, OwnedLifetime>();
+        AddKestrel(builder, options);
+        builder.Services.AddSingleton<IServer>(services => new MultiplexedServer(
+            services.GetRequiredKeyedService<IServer>(HttpProtocols.Http1),
+            [.. endPoints.Select(endPoint => AddPort(services, endPoint, options))],
+            methods,
+            options,
+            services));
+        if (methods.BuildTyped() is not { } typed)
+            return builder.Build();
+
+        // CallApplication rejects unknown methods and oversized messages, with etcd's texts.
+        builder.Services.AddGrpc(grpc =>
+        {
+            grpc.IgnoreUnknownServices = true;
+            grpc.MaxReceiveMessageSize = null;
+        });
+        WebApplication application = builder.Build();
+        application.MapGrpcService(typed);
+        return application;
+    }
+
+    // Kestrel must come from the container. Constructed directly, it gets a memory pool that never reuses buffers.
+    private static void AddKestrel(WebApplicationBuilder builder, GrpcServerOptions options)
+    {
         builder.WebHost.UseKestrelCore();
+        ServiceDescriptor kestrel = builder.Services.Single(service => service.ServiceType == typeof(IServer));
+        builder.Services.Remove(kestrel);
+        builder.Services.AddKeyedSingleton(typeof(IServer), HttpProtocols.Http1, kestrel.ImplementationType!);
         builder.Services.AddSingleton<IConnectionListenerFactory, Http1ListenerFactory>();
         builder.Services.Configure<SocketTransportOptions>(transport => Configure(transport, options));
         builder.Services.Configure<KestrelServerOptions>(settings => Configure(settings));
-        if (options.Logs is not null)
-            builder.Services.AddSingleton(options.Logs);
-        _container = builder.Build();
     }
 
-    public IServer Server => _container.Services.GetRequiredService<IServer>();
-
-    public KestrelServerOptions Settings =>
-        _container.Services.GetRequiredService<IOptions<KestrelServerOptions>>().Value;
-
-    public IConnectionListenerFactory Sockets =>
-        _container.Services.GetServices<IConnectionListenerFactory>().OfType<SocketTransportFactory>().Single();
-
-    public ValueTask DisposeAsync() => _container.DisposeAsync();
+    private static MultiplexedPort AddPort(IServiceProvider services, GrpcEndPoint endPoint, GrpcServerOptions options)
+    {
+        SocketTransportFactory sockets =
+            services.GetServices<IConnectionListenerFactory>().OfType<SocketTransportFactory>().Single();
+        var port = new MultiplexedPort(sockets, endPoint, options.FirstBytesTimeout);
+        services.GetRequiredService<IOptions<KestrelServerOptions>>().Value
+            .Listen(new Http1EndPoint(port), listen => listen.Protocols = HttpProtocols.Http1);
+        return port;
+    }
 
     private static void Configure(SocketTransportOptions transport, GrpcServerOptions options)
     {
@@ -86,5 +111,13 @@ internal sealed class KestrelHost : IAsyncDisposable
         limits.MinResponseDataRate = null; // a slow client costs only a few buffers
         limits.KeepAliveTimeout = IdleMax;
         limits.MaxRequestHeadersTotalSize = GrpcServerOptions.HeadersMaxBytes;
+    }
+
+    /// <summary>Replaces the default lifetime, which would handle the process's signals.</summary>
+    private sealed class OwnedLifetime : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

@@ -3,12 +3,15 @@ using System.Net.Security;
 using Grpc.Core;
 using Kv.Grpc.Http2;
 using Kv.Grpc.Local;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Kv.Grpc;
 
-/// <summary>Serves gRPC and ordinary HTTP on the same ports. <see cref="Http2Server"/> handles HTTP/2 and Kestrel
-/// handles HTTP/1.1. Routing a call to its handler takes one dictionary lookup.
+/// <summary>An ASP.NET Core application on a <see cref="MultiplexedServer"/>, which serves gRPC and ordinary HTTP on
+/// the same ports. Grpc.AspNetCore runs the typed methods. Raw methods bypass it, which saves a third of the
+/// instructions of a Range call.
 /// <code>
 ///   var server = new GrpcServer(options);
 ///   server.Add(KV.BindService(service));
@@ -18,40 +21,36 @@ namespace Kv.Grpc;
 public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
 {
     private readonly MethodBinder _methods = new(options.Faulted);
-    private readonly List<MultiplexedPort> _ports = [];
-    private KestrelHost? _kestrel;
     private PlainHttpMethod? _plain = options.PlainHttp;
-    private CallApplication? _application;
-    private Http2Server? _http2;
+    private WebApplication? _host;
+    private MultiplexedServer? _server;
 
     /// <summary>The ALPN protocols to offer in the TLS handshake.</summary>
     public static IReadOnlyList<SslApplicationProtocol> TlsProtocols { get; } =
         [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
 
     /// <summary>The registered methods, with their counters.</summary>
-    public IReadOnlyList<GrpcMethod> Methods => [.. _methods.Entries.Select(entry => entry.Method)];
+    public IReadOnlyList<GrpcMethod> Methods => [.. _methods.Methods];
 
     /// <summary>The addresses that the started server is bound to, in the order in which they were requested.
     /// </summary>
-    public IReadOnlyList<EndPoint> EndPoints => [.. _ports.Select(port => port.EndPoint)];
+    public IReadOnlyList<EndPoint> EndPoints => _server?.EndPoints ?? [];
 
     /// <summary>An invoker for in-process calls to this server. Usable once the server has started.</summary>
-    public LocalCallInvoker Local => new(this);
-
-    internal CallApplication Application =>
-        _application ?? throw new InvalidOperationException("The server has not started.");
+    public LocalCallInvoker Local =>
+        new(() => _server?.Calls ?? throw new InvalidOperationException("The server has not started."));
 
     public void Add(ServerServiceDefinition service)
     {
         ArgumentNullException.ThrowIfNull(service);
-        Invariant.Require(_kestrel is null);
+        Invariant.Require(_server is null);
         service.BindService(_methods);
     }
 
     /// <summary>Adds a unary method that works on raw bytes. It replaces any method with the same path.</summary>
     public void AddUnary(string path, RawUnaryMethod method)
     {
-        Invariant.Require(_kestrel is null);
+        Invariant.Require(_server is null);
         _methods.AddRaw(path, method);
     }
 
@@ -59,7 +58,7 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
     /// </summary>
     public void SetPlainHttpHandler(PlainHttpMethod answer)
     {
-        Invariant.Require(_kestrel is null);
+        Invariant.Require(_server is null);
         _plain = answer;
     }
 
@@ -71,57 +70,33 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
     /// <exception cref="IOException">An address is already in use, or nghttp2 is not installed.</exception>
     public async Task StartAsync(IEnumerable<GrpcEndPoint> endPoints, CancellationToken cancelled = default)
     {
-        Invariant.Require(_kestrel is null);
+        Invariant.Require(_server is null);
         Nghttp2.EnsureLoaded();
-        _kestrel = new KestrelHost(options);
-        KestrelServerOptions settings = _kestrel.Settings;
-        foreach (GrpcEndPoint endPoint in endPoints)
-        {
-            var port = new MultiplexedPort(_kestrel.Sockets, endPoint, options.FirstBytesTimeout);
-            _ports.Add(port);
-            settings.Listen(new Http1EndPoint(port), listen => listen.Protocols = HttpProtocols.Http1);
-        }
-
         foreach (GrpcMethod method in Methods)
         {
             method.HasPriority = options.HasPriority?.Invoke(method) ?? false;
             method.HasBackpressure = options.Backpressure?.Applies(method) ?? false;
         }
 
-        _application = new CallApplication(
-            options with { PlainHttp = _plain }, new MethodTable(_methods.Entries));
-        await _kestrel.Server.StartAsync(_application, cancelled);
-        _http2 = new Http2Server(_application, options);
-        foreach (MultiplexedPort port in _ports)
-        {
-            await port.BindAsync(cancelled);
-            _http2.Serve(port);
-        }
+        _host = ServerHost.Build(options with { PlainHttp = _plain }, _methods, endPoints);
+        _server = (MultiplexedServer)_host.Services.GetRequiredService<IServer>();
+        await _host.StartAsync(cancelled);
     }
 
     /// <summary>Stops accepting connections and sends GOAWAY on the open ones. Calls in flight may finish during the
     /// grace period; the rest are aborted.</summary>
     public async Task StopAsync(TimeSpan grace)
     {
-        foreach (MultiplexedPort port in _ports)
-            await port.UnbindAsync();
-        if (_kestrel is null)
-            return;
-
+        // The server is the host's only service. Stopping it directly avoids the host's own shutdown timeout.
         using var patience = new CancellationTokenSource(grace);
-        Task stopping = _http2?.StopAsync(patience.Token) ?? Task.CompletedTask;
-        await _kestrel.Server.StopAsync(patience.Token);
-        await stopping;
+        if (_host is not null && _server is not null)
+            await _server.StopAsync(patience.Token);
     }
 
     public async ValueTask DisposeAsync()
     {
         await StopAsync(TimeSpan.Zero);
-        foreach (MultiplexedPort port in _ports)
-            await port.DisposeAsync();
-        _ports.Clear();
-        _http2?.Dispose();
-        if (_kestrel is not null)
-            await _kestrel.DisposeAsync();
+        if (Interlocked.Exchange(ref _host, null) is { } host)
+            await host.DisposeAsync();
     }
 }

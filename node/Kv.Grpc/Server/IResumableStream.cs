@@ -1,0 +1,12 @@
+namespace Kv.Grpc;
+
+/// <summary>A stream whose connection can run its call again, which <see cref="WaitingCalls"/> requires.</summary>
+internal interface IResumableStream
+{
+    object Connection { get; }
+
+    /// <summary>Queues the call. It runs after <see cref="WakeConnection"/> at the latest.</summary>
+    void Queue();
+
+    void WakeConnection();
+}
