@@ -68,6 +68,7 @@ public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper out
         }
 
         await site.Kubectl.RunAsync("delete", "kvc", cluster.Name, "-n", site.Space);
+        await cluster.UntilPodsAsync("be deleted", pods => pods.Count == 0);
         await load.MoreAsync(50, WritesWithin);
         Assert.Equal(
             etcds.Select(each => each.Member), (await cluster.Guard.ListAsync()).Select(each => each.Name).Order());
