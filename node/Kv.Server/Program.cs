@@ -1,7 +1,11 @@
 using Kv.Ctl;
-using Kv.Server.Cli;
+using Kv.Primitives;
+using Kv.Server.Crypto;
+using Kv.Server.Proxy;
 using Kv.Server.Startup;
 using Kv.Storage;
+using Kv.Tools;
+using Kv.Tools.Commands;
 
 namespace Kv.Server;
 
@@ -17,8 +21,8 @@ internal static class Program
             return new NodeCommands(new RealDisk(), Console.Out, Console.Error).Run(arguments);
         if (arguments is ["probe", string url])
             return await HealthProbe.RunAsync(url, Console.Out, Console.Error);
-        if (Proxy.ProxyCommands.IsCommand(arguments))
-            return await Proxy.ProxyCommands.RunAsync(arguments);
+        if (ProxyCommands.IsCommand(arguments))
+            return await ProxyCommands.RunAsync(arguments);
 
         return await ServerMain.RunAsync(program, arguments);
     }

@@ -6,6 +6,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Hosting;
 using Kv.Operator.Snapshots;
 using Kv.Telemetry;
+using Kv.Tools;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Operator;

@@ -2,9 +2,9 @@ using System.Diagnostics;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Ctl.Connections;
-using Kv.Ctl.Formats;
 using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
+using Kv.Primitives;
 using static Kv.Ctl.Output.FieldsFormat;
 
 namespace Kv.Ctl.Commands;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using Etcdserverpb;
 using Kv.Ctl.Connections;
-using Kv.Ctl.Formats;
 using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
+using Kv.Primitives;
 using static Etcdserverpb.AlarmRequest.Types;
 using static Etcdserverpb.DowngradeRequest.Types;
 

@@ -1,4 +1,4 @@
-using Kv.Ctl.Formats;
+using Kv.Primitives;
 
 namespace Kv.Ctl.Parsing;
 

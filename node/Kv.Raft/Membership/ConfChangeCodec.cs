@@ -1,10 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
+using Kv.Wire;
 
 namespace Kv.Raft;
 
 /// <summary>Encodes and decodes membership change entries: raftpb.ConfChange and raftpb.ConfChangeV2. The codec is
 /// handwritten because a leader must parse these entries to validate them, and this project does not depend on
-/// protobuf.
+/// Google.Protobuf.
 /// <code>
 /// ConfChange    1 id varint | 2 type varint | 3 node_id varint | 4 context bytes
 /// ConfChangeV2  1 transition varint | 2 changes { 1 type varint | 2 node_id varint }* | 3 context bytes
@@ -13,31 +14,30 @@ public static class ConfChangeCodec
 {
     public static byte[] Encode(ConfChange change)
     {
-        var writer = new WireWriter();
-        writer.Number(1, change.Id);
-        writer.Number(2, (ulong)change.Type);
-        writer.Number(3, change.Node.Value);
-        if (change.Context.Length > 0)
-            writer.Bytes(4, change.Context.Span);
-        return writer.ToArray();
+        var writer = new ProtoWriter(new byte[(4 * ProtoWriter.FieldBytesMax) + change.Context.Length]);
+        writer.ExplicitNumber(1, change.Id);
+        writer.ExplicitNumber(2, (ulong)change.Type);
+        writer.ExplicitNumber(3, change.Node.Value);
+        writer.Bytes(4, change.Context.Span);
+        return writer.WrittenSpan.ToArray();
     }
 
     public static byte[] Encode(ConfChangeV2 change)
     {
-        var writer = new WireWriter();
+        int fields = 2 + (3 * change.Changes.Count);
+        var writer = new ProtoWriter(new byte[(fields * ProtoWriter.FieldBytesMax) + change.Context.Length]);
         if (change.Transition != ConfChangeTransition.Auto)
-            writer.Number(1, (ulong)change.Transition);
+            writer.ExplicitNumber(1, (ulong)change.Transition);
         foreach (ConfChangeSingle single in change.Changes)
         {
-            var inner = new WireWriter();
-            inner.Number(1, (ulong)single.Type);
-            inner.Number(2, single.Node.Value);
-            writer.Bytes(2, inner.ToArray());
+            var inner = new ProtoWriter(new byte[2 * ProtoWriter.FieldBytesMax]);
+            inner.ExplicitNumber(1, (ulong)single.Type);
+            inner.ExplicitNumber(2, single.Node.Value);
+            writer.Bytes(2, inner.WrittenSpan);
         }
 
-        if (change.Context.Length > 0)
-            writer.Bytes(3, change.Context.Span);
-        return writer.ToArray();
+        writer.Bytes(3, change.Context.Span);
+        return writer.WrittenSpan.ToArray();
     }
 
     /// <summary>Decodes either kind of change from <paramref name="entry"/> into the V2 form. Returns false if the
@@ -61,25 +61,23 @@ public static class ConfChangeCodec
         ulong type = 0;
         ulong node = 0;
         ReadOnlyMemory<byte> context = default;
-        var reader = new WireReader(data);
-        while (reader.TryReadField(out int field))
+        var reader = new ProtoReader(data.Span);
+        while (reader.MoveNext())
         {
-            switch (field)
+            switch (reader.Field)
             {
                 case 1:
-                    id = reader.Number;
+                    id = reader.UInt64();
                     break;
                 case 2:
-                    type = reader.Number;
+                    type = reader.UInt64();
                     break;
                 case 3:
-                    node = reader.Number;
+                    node = reader.UInt64();
                     break;
                 case 4:
-                    context = reader.Bytes;
+                    context = reader.Slice(data);
                     break;
-                default:
-                    break; // ignore unknown fields
             }
         }
 
@@ -96,17 +94,17 @@ public static class ConfChangeCodec
         ulong transition = 0;
         var changes = new List<ConfChangeSingle>();
         ReadOnlyMemory<byte> context = default;
-        var reader = new WireReader(data);
-        while (reader.TryReadField(out int field))
+        var reader = new ProtoReader(data.Span);
+        while (reader.MoveNext())
         {
-            if (field == 1)
-                transition = reader.Number;
-            else if (field == 2 && TryDecodeSingle(reader.Bytes, out ConfChangeSingle single))
+            if (reader.Field == 1)
+                transition = reader.UInt64();
+            else if (reader.Field == 2 && TryDecodeSingle(reader.Slice(data), out ConfChangeSingle single))
                 changes.Add(single);
-            else if (field == 2)
+            else if (reader.Field == 2)
                 return false;
-            else if (field == 3)
-                context = reader.Bytes;
+            else if (reader.Field == 3)
+                context = reader.Slice(data);
         }
 
         if (reader.IsMalformed || transition > (ulong)ConfChangeTransition.JointExplicit)
@@ -120,13 +118,13 @@ public static class ConfChangeCodec
     {
         ulong type = 0;
         ulong node = 0;
-        var reader = new WireReader(data);
-        while (reader.TryReadField(out int field))
+        var reader = new ProtoReader(data.Span);
+        while (reader.MoveNext())
         {
-            if (field == 1)
-                type = reader.Number;
-            else if (field == 2)
-                node = reader.Number;
+            if (reader.Field == 1)
+                type = reader.UInt64();
+            else if (reader.Field == 2)
+                node = reader.UInt64();
         }
 
         change = new ConfChangeSingle((ConfChangeType)type, new NodeId(node));

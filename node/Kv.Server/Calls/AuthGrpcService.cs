@@ -2,6 +2,7 @@ using Authpb;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Server.Consensus;
 using Kv.Server.Tokens;
 using Kv.Store;
 

@@ -1,7 +1,9 @@
 using Etcdserverpb;
 using Grpc.Core;
-using Kv.Server.Configuration;
+using Kv.Primitives;
+using Kv.Server.Consensus;
 using Kv.Server.Membership;
+using Kv.Server.Tokens;
 using Kv.Store;
 
 namespace Kv.Server.Calls;

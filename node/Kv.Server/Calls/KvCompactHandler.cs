@@ -1,7 +1,9 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Server.Consensus;
 using Kv.Server.Housekeeping;
+using Kv.Server.Tokens;
 using Kv.Store;
 
 namespace Kv.Server.Calls;

@@ -2,8 +2,10 @@ using System.Buffers;
 using System.Diagnostics;
 using Grpc.Core;
 using Kv.Grpc;
+using Kv.Server.Consensus;
 using Kv.Server.Membership;
 using Kv.Server.Observers;
+using Kv.Server.Tokens;
 using Kv.Server.Tracing;
 using Kv.Store;
 

@@ -3,8 +3,10 @@ using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Replication;
+using Kv.Server.Consensus;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
+using Kv.Server.Tokens;
 using Kv.Server.Tracing;
 using Kv.Store;
 

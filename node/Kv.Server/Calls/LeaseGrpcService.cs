@@ -2,7 +2,9 @@ using System.Security.Cryptography;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Kv.Server.Membership;
+using Kv.Server.Consensus;
+using Kv.Server.Leases;
+using Kv.Server.Tokens;
 using Kv.Store;
 using Kv.Store.Leases;
 

@@ -4,7 +4,11 @@ using Google.Protobuf;
 using Grpc.Core;
 using Kv.Raft;
 using Kv.Replication;
+using Kv.Server.Consensus;
 using Kv.Server.Housekeeping;
+using Kv.Server.Leaders;
+using Kv.Server.Tokens;
+using Kv.Server.Versions;
 using Kv.Store;
 
 namespace Kv.Server.Calls;

@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Server.Observers;
+using Kv.Server.Tokens;
 using Kv.Store.Watching;
 
 namespace Kv.Server.Calls;

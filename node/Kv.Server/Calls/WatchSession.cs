@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Server.Observers;
+using Kv.Server.Tokens;
 using Kv.Store;
 using Kv.Store.Watching;
 

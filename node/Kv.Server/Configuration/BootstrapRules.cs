@@ -1,34 +1,12 @@
+using Kv.Primitives;
+
 namespace Kv.Server.Configuration;
 
-/// <summary>Parses and validates the initial cluster settings. A member that has data already knows its cluster, so it
+/// <summary>Validates the initial cluster settings. A member that has data already knows its cluster, so it
 /// ignores these settings and any errors in them.</summary>
 internal static class BootstrapRules
 {
     private static readonly string[] Discoveries = ["discovery", "discovery-endpoints"];
-
-    /// <summary>Returns the members in order of first appearance. A name appears once for each of its URLs.</summary>
-    public static IReadOnlyList<InitialMember> ReadMembers(string text, List<string> faults)
-    {
-        var members = new List<(string Name, List<NodeUrl> Urls)>();
-        foreach (string pair in text.Split(',', StringSplitOptions.RemoveEmptyEntries))
-        {
-            int equals = pair.IndexOf('=');
-            string name = (equals < 0 ? pair : pair[..equals]).Trim();
-            if (!NodeUrl.TryParse(equals < 0 ? "" : pair[(equals + 1)..], out var url, out string? fault))
-            {
-                faults.Add($"error setting up initial cluster: {fault}");
-                continue;
-            }
-
-            int index = members.FindIndex(member => member.Name == name);
-            if (index < 0)
-                members.Add((name, [url]));
-            else
-                members[index].Urls.Add(url);
-        }
-
-        return [.. members.Select(member => new InitialMember(member.Name, NodeUrl.Sort(member.Urls)))];
-    }
 
     /// <summary>Adds the errors that prevent a member without data from starting.</summary>
     public static void Check(Settings settings, NodeConfiguration configuration)
@@ -44,63 +22,14 @@ internal static class BootstrapRules
             return;
 
         var faults = new List<string>();
-        IReadOnlyList<InitialMember> members = ReadMembers(settings.Text("initial-cluster"), faults);
+        IReadOnlyList<InitialMember> members = InitialCluster.ReadMembers(settings.Text("initial-cluster"), faults);
         IReadOnlyList<NodeUrl> advertised = configuration.Member.AdvertisePeerUrls;
 
-        // A joining member is identified by its entry alone. Host names are compared later, in CompareAsync.
-        InitialMember? own = FindOwn(members, configuration.Member.Name, faults);
+        // A joining member is identified by its entry alone. Host names are compared later, in ClusterJoin.
+        InitialMember? own = InitialCluster.FindOwn(members, configuration.Member.Name, faults);
         bool isFounding = configuration.Bootstrap.IsNewCluster;
         if (own is not null && isFounding && PeerAddresses.CannotMatch(own.PeerUrls, advertised))
-            faults.Add(Mismatch(own, advertised));
+            faults.Add(InitialCluster.Mismatch(own, advertised));
         settings.AddFaults("initial-cluster", faults);
-    }
-
-    /// <summary>Validates the member list against this member's name and URLs. May block on DNS.</summary>
-    public static void CheckOwn(
-        IReadOnlyList<InitialMember> members, string name, IReadOnlyList<NodeUrl> advertised, List<string> faults)
-    {
-        if (FindOwn(members, name, faults) is not { } own)
-            return;
-        if (CompareAsync(own, advertised, CancellationToken.None).GetAwaiter().GetResult() is { } mismatch)
-            faults.Add(mismatch);
-    }
-
-    /// <summary>Describes how a member's entry differs from its advertised URLs; null if they match.</summary>
-    public static async Task<string?> CompareAsync(
-        InitialMember own, IReadOnlyList<NodeUrl> advertised, CancellationToken cancelled)
-    {
-        NodeUrl[] differing = [.. own.PeerUrls.Except(advertised), .. advertised.Except(own.PeerUrls)];
-        if (differing.Length == 0)
-            return null;
-        if (PeerAddresses.CannotMatch(own.PeerUrls, advertised))
-            return Mismatch(own, advertised);
-        PeerAddresses addresses = await PeerAddresses.ResolveAsync(differing, cancelled);
-        if (addresses.AreSame(own.PeerUrls, advertised))
-            return null;
-        NodeUrl? unknown = differing.FirstOrDefault(url => !addresses.IsKnown(url));
-        return Mismatch(own, advertised) + (unknown is null ? "" : $" (failed to resolve {unknown.Host})");
-    }
-
-    private static InitialMember? FindOwn(IReadOnlyList<InitialMember> members, string name, List<string> faults)
-    {
-        foreach (var twin in members.SelectMany(each => each.PeerUrls).GroupBy(url => url))
-        {
-            if (twin.Count() > 1)
-                faults.Add($"initial cluster has duplicated url ({twin.Key})");
-        }
-
-        var own = members.FirstOrDefault(each => each.Name == name);
-        if (own is null)
-            faults.Add($"couldn't find local name \"{name}\" in the initial cluster configuration");
-        return own;
-    }
-
-    private static string Mismatch(InitialMember own, IReadOnlyList<NodeUrl> advertised)
-    {
-        string listed = string.Join(',', own.PeerUrls.Select(url => $"{own.Name}={url}"));
-        string missing = string.Join(',', advertised);
-        return own.PeerUrls.All(url => advertised.Contains(url))
-            ? $"--initial-advertise-peer-urls has {missing} but missing from --initial-cluster={listed}"
-            : $"--initial-cluster has {listed} but missing from --initial-advertise-peer-urls={missing}";
     }
 }

@@ -1,4 +1,5 @@
 using Kv.Grpc.Discovery;
+using Kv.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Kv.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
@@ -40,7 +41,7 @@ internal static class DefaultHost
         // An explicit cluster that lists this member on the loopback address would no longer match.
         string name = settings.Text("name");
         bool isDefaultCluster = settings.IsDefault("initial-cluster");
-        bool isListedAsLocal = !isDefaultCluster && BootstrapRules.ReadMembers(settings.Text("initial-cluster"), [])
+        bool isListedAsLocal = !isDefaultCluster && InitialCluster.ReadMembers(settings.Text("initial-cluster"), [])
             .Any(member => member.Name == name && member.PeerUrls is [{ Host: "localhost" or "127.0.0.1" }]);
         bool isMoved = !isListedAsLocal && Advertise(settings, "listen-peer-urls", PeerUrls, find);
         if (isDefaultCluster && settings.IsDefault("discovery-srv") && (isMoved || !settings.IsDefault("name")))

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
-using Kv.Server.Tokens;
+using Kv.Primitives;
+using Kv.Server.Crypto;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;

@@ -1,3 +1,5 @@
+using Kv.Primitives;
+
 namespace Kv.Server.Configuration;
 
 /// <summary>The rows of <see cref="FlagTable"/>, in the order in which they are shown.</summary>

@@ -1,3 +1,5 @@
+using Kv.Primitives;
+
 namespace Kv.Server.Configuration;
 
 /// <summary>This member's name and URLs.</summary>
@@ -48,9 +50,6 @@ public sealed record BootstrapSettings
     /// </summary>
     public required bool ForcesNewCluster { get; init; }
 }
-
-/// <summary>A member listed in <c>--initial-cluster</c>.</summary>
-public sealed record InitialMember(string Name, IReadOnlyList<NodeUrl> PeerUrls);
 
 public sealed record TimingSettings
 {

@@ -1,3 +1,4 @@
+using Kv.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Kv.Ctl.Formats;
+using Kv.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
@@ -65,7 +65,7 @@ internal static class SettingsBinder
         // BootstrapRules.Check reports faults in the list, because they matter only for a member without data.
         return new BootstrapSettings
         {
-            Members = BootstrapRules.ReadMembers(settings.Text("initial-cluster"), faults: []),
+            Members = InitialCluster.ReadMembers(settings.Text("initial-cluster"), faults: []),
             IsNewCluster = settings.Text("initial-cluster-state") == "new",
             Token = settings.Text("initial-cluster-token"),
             IsStrictAboutReconfiguration = settings.Switch("strict-reconfig-check"),

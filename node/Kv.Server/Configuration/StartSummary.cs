@@ -1,3 +1,4 @@
+using Kv.Primitives;
 using Field = System.Collections.Generic.KeyValuePair<string, object?>;
 
 namespace Kv.Server.Configuration;

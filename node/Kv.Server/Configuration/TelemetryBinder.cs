@@ -1,3 +1,4 @@
+using Kv.Primitives;
 using Kv.Telemetry;
 
 namespace Kv.Server.Configuration;

@@ -1,5 +1,6 @@
 using System.Net.Security;
-using Kv.Server.Tls;
+using Kv.Primitives;
+using Kv.Server.Crypto;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;

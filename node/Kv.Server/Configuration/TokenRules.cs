@@ -1,4 +1,4 @@
-using Kv.Server.Tokens;
+using Kv.Server.Crypto;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;

@@ -1,7 +1,6 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Kv.Server.Calls;
 using Kv.Store;
 using Mvccpb;
 

@@ -2,7 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Grpc.Local;
-using Kv.Server.Calls;
+using Kv.Server.Tokens;
 using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Server.Coordination;

@@ -1,8 +1,8 @@
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Replication;
-using Kv.Server.Calls;
 using Kv.Server.Configuration;
+using Kv.Server.Consensus;
 using Kv.Server.Housekeeping;
 using Kv.Store;
 using Microsoft.Extensions.Logging;

@@ -1,4 +1,4 @@
-using Kv.Server.Peers;
+using Kv.Peers;
 using Kv.Store;
 
 namespace Kv.Server.Corruption;

@@ -1,4 +1,4 @@
-using Kv.Server.Peers;
+using Kv.Peers;
 
 namespace Kv.Server.Corruption;
 

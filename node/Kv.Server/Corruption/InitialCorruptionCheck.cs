@@ -1,4 +1,4 @@
-using Kv.Server.Startup;
+using Kv.Server.Boot;
 using Kv.Storage;
 using Kv.Store;
 using Microsoft.Extensions.Logging;

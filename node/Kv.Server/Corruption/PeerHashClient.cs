@@ -1,4 +1,5 @@
-using Kv.Server.Peers;
+using Kv.Peers;
+using Kv.Peers.Outbound;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
 

@@ -1,6 +1,6 @@
 using System.Buffers;
 using Grpc.Core;
-using Kv.Server.Calls;
+using Kv.Server.Tokens;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using Google.Protobuf.Reflection;
 using Kv.Grpc.Local;
-using Kv.Store;
+using Kv.Wire;
 
 namespace Kv.Server.Gateway;
 

@@ -107,7 +107,7 @@ internal static class JsonRequest
         ReadOnlySpan<byte> json, ref Utf8JsonReader reader, FieldDescriptor field, IBufferWriter<byte> message,
         int depth)
     {
-        var wire = new ProtoFieldWriter(message, field.FieldNumber, isAlways: field.IsRepeated || field.HasPresence);
+        var wire = new FieldOutput(message, field.FieldNumber, isAlways: field.IsRepeated || field.HasPresence);
         if (field.FieldType == FieldType.Message)
         {
             var inner = new ArrayBufferWriter<byte>();
@@ -136,7 +136,7 @@ internal static class JsonRequest
         }
     }
 
-    private static bool TryBool(ref Utf8JsonReader reader, ProtoFieldWriter wire)
+    private static bool TryBool(ref Utf8JsonReader reader, FieldOutput wire)
     {
         if (reader.TokenType is not (JsonTokenType.True or JsonTokenType.False))
             return false;
@@ -144,7 +144,7 @@ internal static class JsonRequest
         return true;
     }
 
-    private static bool TryText(ref Utf8JsonReader reader, ProtoFieldWriter wire)
+    private static bool TryText(ref Utf8JsonReader reader, FieldOutput wire)
     {
         if (reader.TokenType != JsonTokenType.String)
             return false;
@@ -152,7 +152,7 @@ internal static class JsonRequest
         return true;
     }
 
-    private static bool TryBytes(ref Utf8JsonReader reader, ProtoFieldWriter wire)
+    private static bool TryBytes(ref Utf8JsonReader reader, FieldOutput wire)
     {
         if (reader.TokenType != JsonTokenType.String ||
             !LenientBase64.TryDecode(Unescaped(ref reader), out byte[] bytes))
@@ -163,7 +163,7 @@ internal static class JsonRequest
         return true;
     }
 
-    private static bool TryEnum(ref Utf8JsonReader reader, EnumDescriptor type, ProtoFieldWriter wire)
+    private static bool TryEnum(ref Utf8JsonReader reader, EnumDescriptor type, FieldOutput wire)
     {
         if (reader.TokenType == JsonTokenType.Number)
             return TryNumber(ref reader, int.MinValue, int.MaxValue, wire);
@@ -174,7 +174,7 @@ internal static class JsonRequest
         return true;
     }
 
-    private static bool TryNumber(ref Utf8JsonReader reader, Int128 min, Int128 max, ProtoFieldWriter wire)
+    private static bool TryNumber(ref Utf8JsonReader reader, Int128 min, Int128 max, FieldOutput wire)
     {
         ReadOnlySpan<byte> text = reader.TokenType switch
         {

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Google.Protobuf.Reflection;
-using Kv.Store;
+using Kv.Wire;
 
 namespace Kv.Server.Gateway;
 
@@ -65,10 +65,7 @@ internal static class JsonResponse
             while (reader.MoveNext())
             {
                 if (reader.Field != field.FieldNumber)
-                {
-                    reader.Skip();
                     continue;
-                }
 
                 Begin(writer, field, ref isBegun);
                 WriteValue(writer, ref reader, field);

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text;
-using Kv.Server.Calls;
 using Kv.Server.Logging;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;

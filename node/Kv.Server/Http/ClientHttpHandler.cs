@@ -1,6 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Kv.Grpc;
 using Kv.Grpc.Tls;
+using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Gateway;
 using Microsoft.AspNetCore.Http.Features;

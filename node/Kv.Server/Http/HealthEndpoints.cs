@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Kv.Primitives;
 using Kv.Server.Logging;
 using Kv.Server.Metrics;
 using Microsoft.Extensions.Logging;

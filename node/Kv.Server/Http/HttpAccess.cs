@@ -1,3 +1,4 @@
+using Kv.Primitives;
 using Kv.Server.Configuration;
 
 namespace Kv.Server.Http;

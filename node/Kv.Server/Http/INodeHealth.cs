@@ -1,3 +1,5 @@
+using Kv.Primitives;
+
 namespace Kv.Server.Http;
 
 /// <summary>The node state that the HTTP endpoints need.</summary>
@@ -17,10 +19,6 @@ public interface INodeHealth
     /// <summary>Performs a test read. Returns null on success, otherwise etcd's error text.</summary>
     ValueTask<string?> TryReadAsync(bool isLinearizable, CancellationToken cancelled);
 }
-
-/// <summary>Versions in etcd's format, such as <c>3.7.1</c>. The cluster version is <c>not_decided</c> until it is
-/// known.</summary>
-public sealed record NodeVersions(string Server, string Cluster, string Storage);
 
 /// <summary>This member's Raft status.</summary>
 /// <param name="State"><c>StateLeader</c>, <c>StateFollower</c>, <c>StateCandidate</c> or <c>StatePreCandidate</c>.

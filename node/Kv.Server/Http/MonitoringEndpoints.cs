@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Metrics;
 
@@ -36,7 +37,7 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
     private async ValueTask<PlainResponse> AnswerOwnAsync(PlainRequest request, CancellationToken cancelled) =>
         request.Path switch
         {
-            "/version" => request.Method == "GET" ? Version(node.Versions) : PlainResponse.OnlyGet(),
+            "/version" => request.Method == "GET" ? node.Versions.ToResponse() : PlainResponse.OnlyGet(),
             "/debug/vars" => Variables(),
             _ => await AnswerMetricsAsync(request, cancelled),
         };
@@ -49,14 +50,6 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
         metrics.Health.CountScrape(200);
         return new PlainResponse(200, PrometheusText.ContentType, text);
     }
-
-    internal static PlainResponse Version(NodeVersions versions) =>
-        PlainResponse.Of(200, Json, new JsonObject
-        {
-            ["etcdserver"] = versions.Server,
-            ["etcdcluster"] = versions.Cluster,
-            ["storage"] = versions.Storage,
-        }.ToJsonString());
 
     /// <summary>The subset of Go's <c>expvar</c> output that applies to this server.</summary>
     private PlainResponse Variables()

@@ -1,4 +1,5 @@
 using Kv.Grpc;
+using Kv.Primitives;
 
 namespace Kv.Server.Http;
 

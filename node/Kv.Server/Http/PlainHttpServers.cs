@@ -1,7 +1,7 @@
 using Kv.Grpc;
+using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
-using Kv.Server.Startup;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Http;

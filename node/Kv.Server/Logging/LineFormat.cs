@@ -4,7 +4,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Kv.Ctl.Formats;
+using Kv.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Logging;

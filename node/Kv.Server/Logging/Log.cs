@@ -1,5 +1,5 @@
+using Kv.Primitives;
 using Kv.Raft;
-using Kv.Server.Configuration;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Logging;

@@ -1,5 +1,5 @@
+using Kv.Peers.Outbound;
 using Kv.Server.Logging;
-using Kv.Server.Peers;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
 
@@ -20,7 +20,7 @@ internal sealed class LearnerLimit(int max, ulong self, MembershipStore members,
     {
         int learners = members.Members.Count(static member => member.IsLearner);
         if (learners >= max)
-            throw Calls.GrpcErrors.ToException(KvError.TooManyLearners);
+            throw GrpcErrors.ToException(KvError.TooManyLearners);
         if (learners == 0)
             return MemberJson.Encode(learner);
         foreach (ClusterMember member in members.Members.Where(member => member.IsStarted && member.Id != self))
@@ -28,7 +28,7 @@ internal sealed class LearnerLimit(int max, ulong self, MembershipStore members,
             if (await ReadsLimitAsync(member))
                 continue;
             Log.RefusedLearner(log, MemberIds.ToText(member.Id), member.Name);
-            throw Calls.GrpcErrors.ToException(KvError.TooManyLearners);
+            throw GrpcErrors.ToException(KvError.TooManyLearners);
         }
 
         return MemberJson.EncodeLearner(learner, max);

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Kv.Grpc;
-using Kv.Server.Calls;
 using Kv.Store;
 
 namespace Kv.Server.Membership;

@@ -1,5 +1,5 @@
+using Kv.Peers.Outbound;
 using Kv.Raft;
-using Kv.Server.Peers;
 using Kv.Store;
 
 namespace Kv.Server.Membership;

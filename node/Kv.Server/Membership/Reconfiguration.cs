@@ -1,9 +1,10 @@
 using Grpc.Core;
+using Kv.Peers;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Server.Calls;
+using Kv.Server.Consensus;
+using Kv.Server.Leaders;
 using Kv.Server.Metrics;
-using Kv.Server.Peers;
 using Kv.Store;
 
 namespace Kv.Server.Membership;

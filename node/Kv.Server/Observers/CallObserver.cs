@@ -4,7 +4,7 @@ using System.Text.Unicode;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Replication;
-using Kv.Server.Calls;
+using Kv.Server.Leaders;
 using Kv.Server.Metrics;
 using Kv.Server.Tracing;
 using Kv.Store;

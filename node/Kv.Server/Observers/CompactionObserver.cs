@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Kv.Ctl.Formats;
+using Kv.Primitives;
 using Kv.Server.Logging;
 using Kv.Server.Metrics;
 using Kv.Store;

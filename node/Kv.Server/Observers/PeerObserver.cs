@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using Kv.Peers;
 using Kv.Raft;
 using Kv.Server.Metrics;
-using Kv.Server.Peers;
 
 namespace Kv.Server.Observers;
 

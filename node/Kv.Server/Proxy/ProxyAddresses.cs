@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Kv.Grpc.Discovery;
+using Kv.Primitives;
 using Kv.Server.Configuration;
 
 namespace Kv.Server.Proxy;

@@ -1,11 +1,10 @@
 using System.CommandLine;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using Kv.Ctl.Formats;
+using Kv.Primitives;
 using Kv.Server.Configuration;
+using Kv.Server.Crypto;
 using Kv.Server.Logging;
-using Kv.Server.Startup;
-using Kv.Server.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Proxy;

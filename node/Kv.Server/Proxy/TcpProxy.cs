@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Net.Sockets;
-using Kv.Server.Peers.Outbound;
+using Kv.Peers.Outbound;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Proxy;

@@ -1,6 +1,7 @@
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Server.Calls;
+using Kv.Server.Boot;
+using Kv.Server.Consensus;
 using Kv.Server.Metrics;
 using Kv.Store;
 using Kv.Store.Watching;

@@ -1,10 +1,14 @@
+using Kv.Peers;
+using Kv.Peers.Inbound;
+using Kv.Peers.Outbound;
 using Kv.Raft;
 using Kv.Replication;
+using Kv.Server.Boot;
 using Kv.Server.Calls;
 using Kv.Server.Configuration;
+using Kv.Server.Leaders;
 using Kv.Server.Membership;
 using Kv.Server.Observers;
-using Kv.Server.Peers;
 using Kv.Server.Tls;
 using Kv.Storage;
 using Kv.Store;
@@ -55,7 +59,11 @@ internal sealed class PeerNetwork : IAsyncDisposable
             Observer = new PeerObserver(new NodeId(member.MemberId), observation.Metrics.Peers),
         };
         Transport = new PeerTransport(_self, options, observation.Log);
-        var received = new ReceivedPageFiles(disk, member.Files, observation.Metrics.Disk);
+        var received = new ReceivedPageFiles(
+            disk,
+            member.Files,
+            observation.Metrics.Disk.SnapshotFileSync.ObserveSince,
+            observation.Metrics.Disk.SnapshotFileSave.ObserveSince);
         _server = new PeerServer(_self, Transport, received, observation.Log, onDamage);
     }
 

@@ -1,7 +1,9 @@
 using Kv.Raft;
 using Kv.Replication;
+using Kv.Server.Boot;
 using Kv.Server.Configuration;
-using Kv.Server.Housekeeping;
+using Kv.Server.Consensus;
+using Kv.Server.Leaders;
 using Kv.Server.Logging;
 using Kv.Server.Observers;
 using Kv.Server.Tracing;

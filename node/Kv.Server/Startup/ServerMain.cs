@@ -1,4 +1,5 @@
 using System.Collections;
+using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
 using Kv.Storage;

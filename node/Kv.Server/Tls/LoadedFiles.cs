@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Kv.Server.Crypto;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tls;

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using Kv.Grpc;
+using Kv.Primitives;
 using Kv.Server.Configuration;
 using Microsoft.Extensions.Logging;
 

@@ -1,5 +1,6 @@
 using Kv.Grpc.Tls;
 using Kv.Server.Configuration;
+using Kv.Server.Crypto;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tls;

@@ -1,4 +1,5 @@
 using Kv.Grpc.Tls;
+using Kv.Server.Crypto;
 
 namespace Kv.Server.Tls;
 

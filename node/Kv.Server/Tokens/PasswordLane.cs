@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using BCrypt.Net;
-using Kv.Server.Calls;
+using Kv.Primitives;
 using Kv.Store;
 using Hashing = BCrypt.Net.BCrypt;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Collections.Concurrent;
 using System.Text;
-using Kv.Server.Calls;
+using Kv.Server.Crypto;
 using Kv.Store;
 
 namespace Kv.Server.Tokens;

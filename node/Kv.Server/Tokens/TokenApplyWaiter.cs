@@ -1,6 +1,5 @@
 using Kv.Grpc;
 using Kv.Replication;
-using Kv.Server.Calls;
 using Kv.Store;
 
 namespace Kv.Server.Tokens;

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Text.Json;
+using Kv.Server.Crypto;
 
 namespace Kv.Server.Tokens;
 

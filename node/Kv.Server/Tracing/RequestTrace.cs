@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Kv.Replication;
-using Kv.Server.Observers;
 using Kv.Store;
 
 namespace Kv.Server.Tracing;

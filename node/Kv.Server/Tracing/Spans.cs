@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Kv.Primitives;
 
 namespace Kv.Server.Tracing;
 

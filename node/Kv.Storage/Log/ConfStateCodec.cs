@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Kv.Storage.Wire;
+using Kv.Wire;
 
 namespace Kv.Storage.Log;
 
@@ -16,13 +16,13 @@ internal static class ConfStateCodec
     {
         int numbers = state.Voters.Length + state.Learners.Length + state.VotersOutgoing.Length
             + state.LearnersNext.Length + 1;
-        var writer = new WireWriter(new byte[numbers * WireWriter.FieldBytesMax]);
+        var writer = new ProtoWriter(new byte[numbers * ProtoWriter.FieldBytesMax]);
         Put(ref writer, VotersField, state.Voters);
         Put(ref writer, LearnersField, state.Learners);
         Put(ref writer, VotersOutgoingField, state.VotersOutgoing);
         Put(ref writer, LearnersNextField, state.LearnersNext);
-        writer.Number(AutoLeaveField, state.AutoLeave ? 1UL : 0UL);
-        return writer.Written.ToArray();
+        writer.ExplicitNumber(AutoLeaveField, state.AutoLeave ? 1UL : 0UL);
+        return writer.WrittenSpan.ToArray();
     }
 
     public static bool TryDecode(ReadOnlySpan<byte> message, [NotNullWhen(true)] out LogConfState? state)
@@ -32,22 +32,22 @@ internal static class ConfStateCodec
             lists[i] = [];
 
         bool autoLeave = false;
-        var reader = new WireReader(message);
-        while (reader.Next())
+        var reader = new ProtoReader(message);
+        while (reader.MoveNext())
         {
             if (reader.Field is >= VotersField and <= LearnersNextField)
                 reader.AddNumbersTo(lists[reader.Field - VotersField]);
             else if (reader.Field == AutoLeaveField)
-                autoLeave = reader.Number != 0;
+                autoLeave = reader.UInt64() != 0;
         }
 
         state = new LogConfState([.. lists[0]], [.. lists[1]], [.. lists[2]], [.. lists[3]], autoLeave);
         return !reader.IsMalformed;
     }
 
-    private static void Put(ref WireWriter writer, int field, ulong[] numbers)
+    private static void Put(ref ProtoWriter writer, int field, ulong[] numbers)
     {
         foreach (ulong number in numbers)
-            writer.Number(field, number);
+            writer.ExplicitNumber(field, number);
     }
 }

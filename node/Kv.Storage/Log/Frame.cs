@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Kv.Storage.Wire;
+using Kv.Wire;
 
 namespace Kv.Storage.Log;
 
@@ -60,22 +60,22 @@ internal readonly ref struct Frame
     /// <summary>Parses a record, given without header and padding. Returns false if it is invalid.</summary>
     public static bool TryParse(ReadOnlySpan<byte> record, out Frame frame)
     {
-        var reader = new WireReader(record);
+        var reader = new ProtoReader(record);
         ulong type = 0;
         ulong checksum = 0;
         ReadOnlySpan<byte> content = default;
-        while (reader.Next())
+        while (reader.MoveNext())
         {
             switch (reader.Field)
             {
                 case 1:
-                    type = reader.Number;
+                    type = reader.UInt64();
                     break;
                 case 2:
-                    checksum = reader.Number;
+                    checksum = reader.UInt64();
                     break;
                 case 3:
-                    content = reader.Bytes;
+                    content = reader.Span();
                     break;
             }
         }

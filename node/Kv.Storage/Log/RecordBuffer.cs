@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Kv.Storage.Wire;
+using Kv.Wire;
 
 namespace Kv.Storage.Log;
 
@@ -24,50 +24,50 @@ internal sealed class RecordBuffer
 
     public void AddMetadata(LogMetadata metadata)
     {
-        Span<byte> content = stackalloc byte[2 * WireWriter.FieldBytesMax];
-        var writer = new WireWriter(content);
-        writer.Number(1, metadata.NodeId);
-        writer.Number(2, metadata.ClusterId);
-        Add(RecordType.Metadata, writer.Written, default);
+        Span<byte> content = stackalloc byte[2 * ProtoWriter.FieldBytesMax];
+        var writer = new ProtoWriter(content);
+        writer.ExplicitNumber(1, metadata.NodeId);
+        writer.ExplicitNumber(2, metadata.ClusterId);
+        Add(RecordType.Metadata, writer.WrittenSpan, default);
     }
 
     public void AddEntry(int type, ulong term, ulong index, ReadOnlySpan<byte> data)
     {
-        Span<byte> head = stackalloc byte[4 * WireWriter.FieldBytesMax];
-        var writer = new WireWriter(head);
-        writer.Number(1, (ulong)type);
-        writer.Number(2, term);
-        writer.Number(3, index);
+        Span<byte> head = stackalloc byte[4 * ProtoWriter.FieldBytesMax];
+        var writer = new ProtoWriter(head);
+        writer.ExplicitNumber(1, (ulong)type);
+        writer.ExplicitNumber(2, term);
+        writer.ExplicitNumber(3, index);
         if (!data.IsEmpty)
-            writer.Length(4, data.Length);
-        Add(RecordType.Entry, writer.Written, data);
+            writer.Begin(4, data.Length);
+        Add(RecordType.Entry, writer.WrittenSpan, data);
     }
 
     public void AddState(in LogState state)
     {
-        Span<byte> content = stackalloc byte[3 * WireWriter.FieldBytesMax];
-        var writer = new WireWriter(content);
-        writer.Number(1, state.Term);
-        writer.Number(2, state.Vote);
-        writer.Number(3, state.Commit);
-        Add(RecordType.State, writer.Written, default);
+        Span<byte> content = stackalloc byte[3 * ProtoWriter.FieldBytesMax];
+        var writer = new ProtoWriter(content);
+        writer.ExplicitNumber(1, state.Term);
+        writer.ExplicitNumber(2, state.Vote);
+        writer.ExplicitNumber(3, state.Commit);
+        Add(RecordType.State, writer.WrittenSpan, default);
     }
 
     public void AddSnapshot(in LogSnapshot snapshot)
     {
-        Span<byte> head = stackalloc byte[3 * WireWriter.FieldBytesMax];
-        var writer = new WireWriter(head);
-        writer.Number(1, snapshot.Index);
-        writer.Number(2, snapshot.Term);
+        Span<byte> head = stackalloc byte[3 * ProtoWriter.FieldBytesMax];
+        var writer = new ProtoWriter(head);
+        writer.ExplicitNumber(1, snapshot.Index);
+        writer.ExplicitNumber(2, snapshot.Term);
         if (snapshot.ConfState is null)
         {
-            Add(RecordType.Snapshot, writer.Written, default);
+            Add(RecordType.Snapshot, writer.WrittenSpan, default);
             return;
         }
 
         byte[] confState = ConfStateCodec.Encode(snapshot.ConfState);
-        writer.Length(3, confState.Length);
-        Add(RecordType.Snapshot, writer.Written, confState);
+        writer.Begin(3, confState.Length);
+        Add(RecordType.Snapshot, writer.WrittenSpan, confState);
     }
 
     public void Clear()
@@ -86,16 +86,16 @@ internal sealed class RecordBuffer
         Reserve(Frame.HeaderBytes + RecordHeadMax + contentLength + Frame.Alignment);
         Span<byte> frame = _bytes.AsSpan(Count);
 
-        var record = new WireWriter(frame[Frame.HeaderBytes..]);
-        record.Number(1, (ulong)type);
-        record.Number(2, Checksum);
+        var record = new ProtoWriter(frame[Frame.HeaderBytes..]);
+        record.ExplicitNumber(1, (ulong)type);
+        record.ExplicitNumber(2, Checksum);
         if (contentLength > 0)
-            record.Length(3, contentLength);
-        int at = Frame.HeaderBytes + record.Count;
+            record.Begin(3, contentLength);
+        int at = Frame.HeaderBytes + record.Written;
         head.CopyTo(frame[at..]);
         body.CopyTo(frame[(at + head.Length)..]);
 
-        int length = record.Count + contentLength;
+        int length = record.Written + contentLength;
         BinaryPrimitives.WriteUInt64LittleEndian(frame, Frame.EncodeLength(length));
         int end = (int)Frame.SpanOf(length);
         frame[(Frame.HeaderBytes + length)..end].Clear(); // stale buffer contents must not reach the disk

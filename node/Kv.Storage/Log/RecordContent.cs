@@ -1,4 +1,4 @@
-using Kv.Storage.Wire;
+using Kv.Wire;
 
 namespace Kv.Storage.Log;
 
@@ -9,13 +9,13 @@ internal static class RecordContent
     {
         ulong node = 0;
         ulong cluster = 0;
-        var reader = new WireReader(content);
-        while (reader.Next())
+        var reader = new ProtoReader(content);
+        while (reader.MoveNext())
         {
             if (reader.Field == 1)
-                node = reader.Number;
+                node = reader.UInt64();
             else if (reader.Field == 2)
-                cluster = reader.Number;
+                cluster = reader.UInt64();
         }
 
         metadata = new LogMetadata(node, cluster);
@@ -29,22 +29,22 @@ internal static class RecordContent
         ulong term = 0;
         ulong index = 0;
         data = default;
-        var reader = new WireReader(content);
-        while (reader.Next())
+        var reader = new ProtoReader(content);
+        while (reader.MoveNext())
         {
             switch (reader.Field)
             {
                 case 1:
-                    type = reader.Number;
+                    type = reader.UInt64();
                     break;
                 case 2:
-                    term = reader.Number;
+                    term = reader.UInt64();
                     break;
                 case 3:
-                    index = reader.Number;
+                    index = reader.UInt64();
                     break;
                 case 4:
-                    data = reader.Bytes;
+                    data = reader.Span();
                     break;
             }
         }
@@ -58,19 +58,19 @@ internal static class RecordContent
         ulong term = 0;
         ulong vote = 0;
         ulong commit = 0;
-        var reader = new WireReader(content);
-        while (reader.Next())
+        var reader = new ProtoReader(content);
+        while (reader.MoveNext())
         {
             switch (reader.Field)
             {
                 case 1:
-                    term = reader.Number;
+                    term = reader.UInt64();
                     break;
                 case 2:
-                    vote = reader.Number;
+                    vote = reader.UInt64();
                     break;
                 case 3:
-                    commit = reader.Number;
+                    commit = reader.UInt64();
                     break;
             }
         }
@@ -85,19 +85,19 @@ internal static class RecordContent
         ulong term = 0;
         LogConfState? members = null;
         bool isWhole = true;
-        var reader = new WireReader(content);
-        while (reader.Next())
+        var reader = new ProtoReader(content);
+        while (reader.MoveNext())
         {
             switch (reader.Field)
             {
                 case 1:
-                    index = reader.Number;
+                    index = reader.UInt64();
                     break;
                 case 2:
-                    term = reader.Number;
+                    term = reader.UInt64();
                     break;
                 case 3:
-                    isWhole = ConfStateCodec.TryDecode(reader.Bytes, out members);
+                    isWhole = ConfStateCodec.TryDecode(reader.Span(), out members);
                     break;
             }
         }

@@ -1,5 +1,5 @@
 using Kv.Storage.Log;
-using Kv.Storage.Wire;
+using Kv.Wire;
 
 namespace Kv.Storage.Snap;
 
@@ -19,20 +19,20 @@ public sealed record SnapFile(ulong Index, ulong Term, LogConfState Members, Rea
     public byte[] Encode()
     {
         byte[] members = ConfStateCodec.Encode(Members);
-        var metadata = new WireWriter(new byte[members.Length + (3 * WireWriter.FieldBytesMax)]);
-        metadata.Bytes(1, members);
-        metadata.Number(2, Index);
-        metadata.Number(3, Term);
+        var metadata = new ProtoWriter(new byte[members.Length + (3 * ProtoWriter.FieldBytesMax)]);
+        metadata.ExplicitBytes(1, members);
+        metadata.ExplicitNumber(2, Index);
+        metadata.ExplicitNumber(3, Term);
 
-        int size = Document.Length + metadata.Count + (2 * WireWriter.FieldBytesMax);
-        var snapshot = new WireWriter(new byte[size]);
-        snapshot.Bytes(1, Document.Span);
-        snapshot.Bytes(2, metadata.Written);
+        int size = Document.Length + metadata.Written + (2 * ProtoWriter.FieldBytesMax);
+        var snapshot = new ProtoWriter(new byte[size]);
+        snapshot.ExplicitBytes(1, Document.Span);
+        snapshot.ExplicitBytes(2, metadata.WrittenSpan);
 
-        var file = new WireWriter(new byte[size + (2 * WireWriter.FieldBytesMax)]);
-        file.Number(CrcField, Crc32C.Compute(snapshot.Written));
-        file.Bytes(DataField, snapshot.Written);
-        return file.Written.ToArray();
+        var file = new ProtoWriter(new byte[size + (2 * ProtoWriter.FieldBytesMax)]);
+        file.ExplicitNumber(CrcField, Crc32C.Compute(snapshot.WrittenSpan));
+        file.ExplicitBytes(DataField, snapshot.WrittenSpan);
+        return file.WrittenSpan.ToArray();
     }
 
     /// <summary>Parses a whole file. If it is invalid, returns null and sets <paramref name="fault"/>.</summary>
@@ -40,13 +40,13 @@ public sealed record SnapFile(ulong Index, ulong Term, LogConfState Members, Rea
     {
         ulong checksum = 0;
         ReadOnlySpan<byte> data = default;
-        var reader = new WireReader(file);
-        while (reader.Next())
+        var reader = new ProtoReader(file);
+        while (reader.MoveNext())
         {
             if (reader.Field == CrcField)
-                checksum = reader.Number;
+                checksum = reader.UInt64();
             else if (reader.Field == DataField)
-                data = reader.Bytes;
+                data = reader.Span();
         }
 
         fault = (reader.IsMalformed, data.IsEmpty || checksum == 0) switch
@@ -74,13 +74,13 @@ public sealed record SnapFile(ulong Index, ulong Term, LogConfState Members, Rea
     {
         ReadOnlySpan<byte> document = default;
         ReadOnlySpan<byte> metadata = default;
-        var reader = new WireReader(message);
-        while (reader.Next())
+        var reader = new ProtoReader(message);
+        while (reader.MoveNext())
         {
             if (reader.Field == 1)
-                document = reader.Bytes;
+                document = reader.Span();
             else if (reader.Field == 2)
-                metadata = reader.Bytes;
+                metadata = reader.Span();
         }
 
         return !reader.IsMalformed && TryDecodeMetadata(metadata, out LogSnapshot snapshot)
@@ -94,19 +94,19 @@ public sealed record SnapFile(ulong Index, ulong Term, LogConfState Members, Rea
         ulong term = 0;
         LogConfState? members = null;
         bool isWhole = true;
-        var reader = new WireReader(message);
-        while (reader.Next())
+        var reader = new ProtoReader(message);
+        while (reader.MoveNext())
         {
             switch (reader.Field)
             {
                 case 1:
-                    isWhole = ConfStateCodec.TryDecode(reader.Bytes, out members);
+                    isWhole = ConfStateCodec.TryDecode(reader.Span(), out members);
                     break;
                 case 2:
-                    index = reader.Number;
+                    index = reader.UInt64();
                     break;
                 case 3:
-                    term = reader.Number;
+                    term = reader.UInt64();
                     break;
             }
         }

@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>Checks the permissions of a logged request's user. Both branches of a transaction are checked, because the
@@ -105,8 +107,6 @@ public static class PermissionChecks
         {
             if (reader.Field == 1)
                 lease = reader.Int64();
-            else
-                reader.Skip();
         }
 
         return lease;

@@ -170,23 +170,6 @@ public sealed class Backend : IBucketReader, IDisposable
             return _view.Pages.File.Pages.BeginRead();
     }
 
-    /// <summary>Opens the committed data as a snapshot for another member. The caller must dispose it. Thread-safe.
-    /// </summary>
-    /// <exception cref="CorruptDataException">The stored index, term or membership is corrupt.</exception>
-    public StoreSnapshot BeginSnapshot()
-    {
-        ReadTransaction read = BeginRead();
-        try
-        {
-            return new StoreSnapshot(read);
-        }
-        catch
-        {
-            read.Dispose();
-            throw;
-        }
-    }
-
     /// <summary>Runs one defragmentation step and then <paramref name="done"/>, both on the commit thread.</summary>
     public void ShrinkFile(int pagesMax, Action<CompactionStep> done) => _options.CommitLane.Post(() =>
     {

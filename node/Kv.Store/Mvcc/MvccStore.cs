@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using Kv.Storage;
 using Kv.Store.Watching;
+using Kv.Wire;
 
 namespace Kv.Store;
 

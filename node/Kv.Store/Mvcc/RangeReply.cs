@@ -1,4 +1,5 @@
 using System.Buffers;
+using Kv.Wire;
 
 namespace Kv.Store;
 

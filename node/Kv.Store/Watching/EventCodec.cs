@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store.Watching;
 
 /// <summary>Encodes an event once for all watchers, as a complete field of WatchResponse:

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Kv.Wire;
 
 namespace Kv.Store.Watching;
 

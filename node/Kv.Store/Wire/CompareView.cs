@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>An encoded <c>Compare</c>, read in place. An operand that does not match the target is treated as 0 or
@@ -56,9 +58,6 @@ public readonly ref struct CompareView
                     break;
                 case RangeEndField:
                     rangeEnd = reader.Span();
-                    break;
-                default:
-                    reader.Skip();
                     break;
             }
         }

@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>An encoded <c>DeleteRangeRequest</c>, read in place.</summary>
@@ -29,9 +31,6 @@ public readonly ref struct DeleteRangeRequestView
                     break;
                 case 3:
                     wantsPrevious = reader.Boolean();
-                    break;
-                default:
-                    reader.Skip();
                     break;
             }
         }

@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>Encodes <c>mvccpb.KeyValue</c> for storage, hashing and responses. The bytes are identical to etcd's:

@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>An encoded <c>mvccpb.KeyValue</c>, read in place.</summary>
@@ -45,9 +47,6 @@ internal readonly ref struct KeyValueView
                     break;
                 case 6:
                     lease = reader.Int64();
-                    break;
-                default:
-                    reader.Skip();
                     break;
             }
         }

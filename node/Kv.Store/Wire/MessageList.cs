@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>Enumerates the messages of a repeated field in place. It stops silently at malformed input, so validate the
@@ -27,8 +29,6 @@ public ref struct MessageList
                 Current = _reader.Span();
                 return !_reader.IsMalformed;
             }
-
-            _reader.Skip();
         }
 
         return false;

@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>An encoded <c>PutRequest</c>, read in place.</summary>
@@ -45,9 +47,6 @@ public readonly ref struct PutRequestView
                     break;
                 case 6:
                     keepsLease = reader.Boolean();
-                    break;
-                default:
-                    reader.Skip();
                     break;
             }
         }

@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>An encoded <c>RangeRequest</c>, read in place.</summary>
@@ -56,9 +58,6 @@ public readonly ref struct RangeRequestView
                     break;
                 case <= FieldsMax:
                     numbers[reader.Field] = reader.Int64();
-                    break;
-                default:
-                    reader.Skip();
                     break;
             }
         }

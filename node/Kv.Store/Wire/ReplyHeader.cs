@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>The fields of <c>ResponseHeader</c> other than the revision. The default value is used inside transaction

@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>An encoded <c>RequestOp</c>, read in place.</summary>
@@ -16,10 +18,7 @@ public readonly ref struct RequestOpView
         while (reader.MoveNext())
         {
             if (reader.Field > (int)RequestOpKind.Txn)
-            {
-                reader.Skip();
                 continue;
-            }
 
             kind = (RequestOpKind)reader.Field;
             request = reader.Span();

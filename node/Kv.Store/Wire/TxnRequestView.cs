@@ -1,3 +1,5 @@
+using Kv.Wire;
+
 namespace Kv.Store;
 
 /// <summary>An encoded <c>TxnRequest</c>, decoded lazily and in place.</summary>
@@ -34,8 +36,6 @@ public readonly ref struct TxnRequestView(ReadOnlySpan<byte> message)
             failure += reader.Field == FailureField ? 1 : 0;
             if (reader.Field <= FailureField)
                 reader.Span();
-            else
-                reader.Skip();
         }
 
         return !reader.IsMalformed;

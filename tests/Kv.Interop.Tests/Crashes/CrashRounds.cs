@@ -4,9 +4,9 @@ using Google.Protobuf;
 using Kv.Interop.Tests.Files;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Wire;
-using Kv.Server.Cli;
 using Kv.Storage;
 using Kv.Testing;
+using Kv.Tools.Commands;
 
 namespace Kv.Interop.Tests.Crashes;
 

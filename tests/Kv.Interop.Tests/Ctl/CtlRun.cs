@@ -2,7 +2,7 @@ using System.Text;
 using Kv.Ctl;
 using Kv.Ctl.Terminals;
 using Kv.Interop.Tests.Processes;
-using Kv.Server.Cli;
+using Kv.Server.Crypto;
 
 namespace Kv.Interop.Tests.Ctl;
 

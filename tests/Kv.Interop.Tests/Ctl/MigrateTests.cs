@@ -1,7 +1,8 @@
 using Kv.Interop.Tests.Processes;
-using Kv.Server.Cli;
 using Kv.Storage;
 using Kv.Testing;
+using Kv.Tools.Commands;
+using Kv.Tools.DataFiles;
 
 namespace Kv.Interop.Tests.Ctl;
 

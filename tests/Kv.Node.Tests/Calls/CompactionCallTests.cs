@@ -1,7 +1,7 @@
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Node.Tests.Store;
-using Kv.Server.Calls;
+using Kv.Server;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Calls;

@@ -28,8 +28,8 @@ public sealed class LargeRangeTests
         await using CallServer server = await CallServer.StartAsync(answerPatience: TimeSpan.FromMilliseconds(200));
         Fill(server);
         using var http = new HttpClient(new SocketsHttpHandler { InitialHttp2StreamWindowSize = 65_535 });
-        using HttpRequestMessage request = Wire.Request(
-            $"{server.Address}/etcdserverpb.KV/{method}", Wire.Frame(All.ToByteArray()));
+        using HttpRequestMessage request = Grpc.Wire.Request(
+            $"{server.Address}/etcdserverpb.KV/{method}", Grpc.Wire.Frame(All.ToByteArray()));
         using HttpResponseMessage response = await http.SendAsync(
             request, HttpCompletionOption.ResponseHeadersRead, TestContext.Current.CancellationToken);
 

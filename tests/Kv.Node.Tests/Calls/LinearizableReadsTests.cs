@@ -1,7 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Replication;
-using Kv.Server.Calls;
+using Kv.Server.Consensus;
 
 namespace Kv.Node.Tests.Calls;
 

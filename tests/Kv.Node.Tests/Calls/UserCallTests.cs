@@ -2,7 +2,7 @@ using Etcdserverpb;
 using Grpc.Core;
 using Kv.Node.Tests.Store;
 using Kv.Replication;
-using Kv.Server.Calls;
+using Kv.Server;
 using Kv.Server.Tokens;
 using Kv.Store;
 using Kv.Testing;

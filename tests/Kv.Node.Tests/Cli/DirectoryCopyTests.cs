@@ -1,6 +1,7 @@
-using Kv.Server.Cli;
 using Kv.Storage;
 using Kv.Testing;
+using Kv.Tools;
+using Kv.Tools.DataFiles;
 
 namespace Kv.Node.Tests.Cli;
 

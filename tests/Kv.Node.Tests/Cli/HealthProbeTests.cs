@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Kv.Tools;
 
 namespace Kv.Node.Tests.Cli;
 

@@ -1,8 +1,8 @@
 using System.Text.Json;
-using Kv.Ctl.Formats;
-using Kv.Server.Cli;
+using Kv.Primitives;
 using Kv.Storage;
 using Kv.Testing;
+using Kv.Tools.Commands;
 
 namespace Kv.Node.Tests.Cli;
 

@@ -1,4 +1,4 @@
-using Kv.Server.Configuration;
+using Kv.Primitives;
 
 namespace Kv.Node.Tests.Configuration;
 

@@ -1,5 +1,5 @@
+using Kv.Peers;
 using Kv.Server.Corruption;
-using Kv.Server.Peers;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Corruption;

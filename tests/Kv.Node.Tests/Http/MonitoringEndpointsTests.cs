@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
+using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Http;
 using Kv.Server.Metrics;

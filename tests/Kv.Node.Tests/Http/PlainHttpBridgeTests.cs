@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Kv.Grpc;
+using Kv.Primitives;
 using Kv.Server.Http;
 
 namespace Kv.Node.Tests.Http;

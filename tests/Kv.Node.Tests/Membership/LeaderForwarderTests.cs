@@ -4,7 +4,7 @@ using Kv.Node.Tests.Calls;
 using Kv.Node.Tests.Replication;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Server.Membership;
+using Kv.Server.Leaders;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Membership;

@@ -1,4 +1,4 @@
-using Kv.Server.Startup;
+using Kv.Server.Versions;
 
 namespace Kv.Node.Tests.Membership;
 

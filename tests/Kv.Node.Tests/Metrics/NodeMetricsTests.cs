@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Etcdserverpb;
 using Kv.Grpc;
+using Kv.Primitives;
 using Kv.Raft;
-using Kv.Server;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
 

@@ -6,6 +6,7 @@ using Kv.Node.Tests.Grpc;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Node.Tests.Logging;
 using Kv.Replication;
+using Kv.Server.Leaders;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
 
@@ -61,10 +62,10 @@ public sealed class CallObserverTests : IDisposable
 
         async Task<StatusCode> SendAsync(string version)
         {
-            HttpRequestMessage request = Wire.Request(server, "/kv.test.Notes/Echo", new Note());
+            HttpRequestMessage request = Grpc.Wire.Request(server, "/kv.test.Notes/Echo", new Note());
             request.Headers.TryAddWithoutValidation(Version, version);
             using HttpResponseMessage response = await http.SendAsync(request);
-            return Wire.Status(response).StatusCode;
+            return Grpc.Wire.Status(response).StatusCode;
         }
     }
 

@@ -1,7 +1,7 @@
 using Kv.Raft;
 using Kv.Replication;
+using Kv.Server.Leaders;
 using Kv.Server.Metrics;
-using Kv.Server.Observers;
 using Kv.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 

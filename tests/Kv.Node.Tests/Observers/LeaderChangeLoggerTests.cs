@@ -1,7 +1,7 @@
 using Kv.Node.Tests.Logging;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Server.Housekeeping;
+using Kv.Server.Leaders;
 
 namespace Kv.Node.Tests.Observers;
 

@@ -1,6 +1,6 @@
+using Kv.Peers;
+using Kv.Peers.Wire;
 using Kv.Raft;
-using Kv.Server.Peers;
-using Kv.Server.Peers.Wire;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Peers;

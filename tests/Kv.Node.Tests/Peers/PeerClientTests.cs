@@ -1,4 +1,4 @@
-using Kv.Server.Peers;
+using Kv.Peers.Outbound;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Peers;

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
+using Kv.Peers;
 using Kv.Raft;
-using Kv.Server.Peers;
 
 namespace Kv.Node.Tests.Peers;
 

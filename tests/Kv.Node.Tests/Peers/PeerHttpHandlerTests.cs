@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Kv.Peers;
+using Kv.Peers.Wire;
 using Kv.Raft;
-using Kv.Server.Peers;
-using Kv.Server.Peers.Wire;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Peers;

@@ -2,9 +2,11 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Threading.Channels;
 using Etcdserverpb;
+using Kv.Peers;
+using Kv.Peers.Inbound;
+using Kv.Peers.Outbound;
+using Kv.Primitives;
 using Kv.Raft;
-using Kv.Server.Http;
-using Kv.Server.Peers;
 using Kv.Store;
 using Microsoft.Extensions.Logging.Abstractions;
 

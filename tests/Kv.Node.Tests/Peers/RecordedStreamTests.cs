@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Kv.Peers;
+using Kv.Peers.Wire;
 using Kv.Raft;
-using Kv.Server.Peers;
-using Kv.Server.Peers.Wire;
 
 namespace Kv.Node.Tests.Peers;
 

@@ -1,9 +1,10 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Kv.Peers;
+using Kv.Peers.Inbound;
+using Kv.Peers.Wire;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Server.Peers;
-using Kv.Server.Peers.Wire;
 using Kv.Storage;
 using Kv.Testing;
 

@@ -1,6 +1,6 @@
 using System.Buffers;
+using Kv.Peers;
 using Kv.Raft;
-using Kv.Server.Peers;
 
 namespace Kv.Node.Tests.Peers;
 

@@ -1,5 +1,5 @@
+using Kv.Peers.Wire;
 using Kv.Raft;
-using Kv.Server.Peers.Wire;
 
 namespace Kv.Node.Tests.Peers;
 

@@ -1,7 +1,7 @@
 using System.Buffers;
+using Kv.Peers;
+using Kv.Peers.Wire;
 using Kv.Raft;
-using Kv.Server.Peers;
-using Kv.Server.Peers.Wire;
 
 namespace Kv.Node.Tests.Peers;
 

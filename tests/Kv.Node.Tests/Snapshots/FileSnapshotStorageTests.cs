@@ -1,7 +1,7 @@
 using System.Text;
-using Kv.Server.Cli;
-using Kv.Server.Snapshots;
 using Kv.Testing;
+using Kv.Tools;
+using Kv.Tools.Snapshots;
 
 namespace Kv.Node.Tests.Snapshots;
 

@@ -1,4 +1,4 @@
-using Kv.Server.Startup;
+using Kv.Primitives;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Startup;

@@ -1,6 +1,6 @@
 using Kv.Grpc;
+using Kv.Server.Boot;
 using Kv.Server.Configuration;
-using Kv.Server.Startup;
 
 namespace Kv.Node.Tests.Startup;
 

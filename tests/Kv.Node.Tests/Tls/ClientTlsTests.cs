@@ -6,7 +6,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Grpc;
 using Kv.Node.Tests.Grpc.Proto;
-using Kv.Server.Peers.Outbound;
+using Kv.Peers.Outbound;
 using Kv.Server.Tls;
 using Kv.Testing;
 

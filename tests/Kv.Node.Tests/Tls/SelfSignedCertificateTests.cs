@@ -4,6 +4,7 @@ using Kv.Grpc.Tls;
 using Kv.Node.Tests.Configuration;
 using Kv.Node.Tests.Logging;
 using Kv.Server.Configuration;
+using Kv.Server.Crypto;
 using Kv.Server.Tls;
 using Kv.Testing;
 

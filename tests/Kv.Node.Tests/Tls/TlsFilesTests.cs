@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Kv.Server.Tls;
+using Kv.Server.Crypto;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Tls;

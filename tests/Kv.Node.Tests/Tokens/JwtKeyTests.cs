@@ -1,5 +1,5 @@
 using System.Text;
-using Kv.Server.Tokens;
+using Kv.Server.Crypto;
 
 namespace Kv.Node.Tests.Tokens;
 

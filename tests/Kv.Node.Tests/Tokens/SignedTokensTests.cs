@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Text;
 using Grpc.Core;
 using Kv.Node.Tests.Apply;
+using Kv.Server.Crypto;
 using Kv.Server.Tokens;
 using Kv.Store;
 using Kv.Testing;

@@ -2,7 +2,7 @@ using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Kv.Server.Tokens;
+using Kv.Server.Crypto;
 
 namespace Kv.Node.Tests.Tokens;
 

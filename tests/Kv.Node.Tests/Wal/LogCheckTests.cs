@@ -1,5 +1,6 @@
 using Kv.Storage;
 using Kv.Storage.Log;
+using Kv.Storage.Snap;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Wal;

@@ -1,0 +1,73 @@
+using Etcdserverpb;
+using Google.Protobuf;
+using Kv.Grpc;
+using Kv.Primitives;
+using Leasepb;
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Peers.Inbound;
+
+/// <summary>Handles lease requests that followers forward, because only the leader tracks lease expiry.</summary>
+internal sealed class PeerLeaseHandler(IPeerMember member)
+{
+    private const string Protobuf = "application/protobuf";
+    private const int BodyBytesMax = 64 * 1024;
+
+    public async ValueTask<PlainResponse> KeepAliveAsync(PlainHttpCall call)
+    {
+        (LeaseKeepAliveRequest? request, PlainResponse? refusal) = await ReadAsync(call, LeaseKeepAliveRequest.Parser);
+        if (request is null)
+            return refusal!;
+        PeerResult<long> answer = await member.KeepAliveAsync(request.ID, call.Cancelled);
+        return answer.IsRefused
+            ? PlainResponse.Refuse(answer.Status, answer.Error)
+            : Of(new LeaseKeepAliveResponse { ID = request.ID, TTL = answer.Value });
+    }
+
+    /// <summary>Returns null if the connection was aborted without a response.</summary>
+    public async ValueTask<PlainResponse?> TimeToLiveAsync(PlainHttpCall call)
+    {
+        (LeaseInternalRequest? request, PlainResponse? refusal) = await ReadAsync(call, LeaseInternalRequest.Parser);
+        if (request is null)
+            return refusal;
+        if (request.LeaseTimeToLiveRequest is null)
+        {
+            call.Abort();
+            return null;
+        }
+
+        PeerResult<LeaseTimeToLiveResponse> answer =
+            await member.TimeToLiveAsync(request.LeaseTimeToLiveRequest, call.Cancelled);
+        if (answer.IsRefused)
+            return PlainResponse.Refuse(answer.Status, answer.Error);
+        LeaseTimeToLiveResponse life = answer.Value!;
+        life.Header ??= new ResponseHeader(); // the header must be present, even if empty
+        return Of(new LeaseInternalResponse { LeaseTimeToLiveResponse = life });
+    }
+
+    private static async ValueTask<(T? Request, PlainResponse? Refusal)> ReadAsync<T>(
+        PlainHttpCall call, MessageParser<T> parser)
+        where T : class, IMessage<T>
+    {
+        if (!HttpMethods.IsPost(call.Method))
+            return (null, PlainResponse.Refuse(StatusCodes.Status405MethodNotAllowed, "Method Not Allowed"));
+        byte[]? body = await call.ReadBodyAsync(BodyBytesMax);
+        if (body is null)
+        {
+            return (null, PlainResponse.Refuse(StatusCodes.Status413PayloadTooLarge, "request body too large")
+                .With("Connection", "close"));
+        }
+
+        try
+        {
+            return (parser.ParseFrom(body), null);
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return (null, PlainResponse.Refuse(StatusCodes.Status400BadRequest, "error unmarshalling request"));
+        }
+    }
+
+    private static PlainResponse Of(IMessage message) =>
+        new(StatusCodes.Status200OK, Protobuf, message.ToByteArray());
+}

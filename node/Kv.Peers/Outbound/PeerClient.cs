@@ -1,0 +1,279 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Security;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Etcdserverpb;
+using Google.Protobuf;
+using Kv.Primitives;
+using Kv.Raft;
+using Kv.Store;
+using Leasepb;
+
+namespace Kv.Peers.Outbound;
+
+/// <summary>The client for the non-Raft endpoints of <see cref="Inbound.PeerHttpHandler"/>. A missing or malformed
+/// response throws <see cref="HttpRequestException"/>. An error response is returned as a value.</summary>
+/// <param name="tls">See <see cref="PeerTransportOptions.Tls"/>.</param>
+public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthenticationOptions>? tls) : IDisposable
+{
+    private const int AnswerBytesMax = 1024 * 1024;
+
+    private readonly HttpMessageInvoker _http = new(PeerHttp.CreateSockets(dialTimeout, tls));
+
+    /// <summary>Tries the URLs in order and returns the first result, or null if there is none.</summary>
+    /// <param name="patience">The timeout for each URL.</param>
+    /// <param name="ask">Sends the request. If it returns null, the next URL is tried.</param>
+    public static async Task<T?> TryEachUrlAsync<T>(
+        IEnumerable<string> urls,
+        TimeSpan patience,
+        Func<Uri, CancellationToken, Task<T?>> ask,
+        CancellationToken cancelled)
+        where T : struct
+    {
+        foreach (string text in urls)
+        {
+            if (!PeerUrl.TryParse(text, out Uri? url))
+                continue;
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+            limit.CancelAfter(patience);
+            try
+            {
+                if (await ask(url, limit.Token) is { } answer)
+                    return answer;
+            }
+            catch (Exception fault)
+                when (fault is HttpRequestException
+                    || (fault is OperationCanceledException && !cancelled.IsCancellationRequested))
+            {
+                // This URL is down or unreachable; try the next.
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Fetches a member's version, trying each of its URLs. Returns null if none reports it.</summary>
+    /// <param name="which">Selects the server version or the cluster version.</param>
+    public Task<PeerVersion?> AskVersionAsync(
+        ClusterMember member, TimeSpan patience, Func<NodeVersions, string> which, CancellationToken cancelled) =>
+        TryEachUrlAsync<PeerVersion>(
+            member.PeerUrls,
+            patience,
+            async (url, limit) =>
+                PeerVersion.TryParse(which(await GetVersionsAsync(url, limit)), out PeerVersion version)
+                    ? version
+                    : null,
+            cancelled);
+
+    /// <summary>Fetches a peer's cluster ID and member list.</summary>
+    public async Task<(ulong ClusterId, IReadOnlyList<ClusterMember> Members)> GetMembersAsync(
+        Uri peer, CancellationToken cancelled)
+    {
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/members");
+        using HttpResponseMessage response = await SendAsync(request, cancelled);
+        byte[] body = await ReadAsync(response, cancelled);
+        if (!response.Headers.TryGetValues(PeerHeaders.ClusterId, out IEnumerable<string>? ids)
+            || !PeerHeaders.TryParseId(ids.First(), out NodeId cluster))
+        {
+            throw new HttpRequestException("the peer's response has no valid cluster ID");
+        }
+
+        return (cluster.Value, ParseMembers(body));
+    }
+
+    public async Task<NodeVersions> GetVersionsAsync(Uri peer, CancellationToken cancelled)
+    {
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/version");
+        using HttpResponseMessage response = await SendAsync(request, cancelled);
+        JsonElement root = ParseObject(await ReadAsync(response, cancelled));
+        return new NodeVersions(Text(root, "etcdserver"), Text(root, "etcdcluster"), Text(root, "storage"));
+    }
+
+    /// <summary>Whether the peer uses the learner limit stored in an add-learner entry.</summary>
+    public async Task<bool> ReadsLearnerLimitAsync(Uri peer, CancellationToken cancelled)
+    {
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/version");
+        request.Headers.Add(PeerHeaders.LearnerLimit, "entry");
+        using HttpResponseMessage response = await SendAsync(request, cancelled);
+        return response.Headers.Contains(PeerHeaders.LearnerLimit);
+    }
+
+    /// <summary>Whether the peer's cluster is being downgraded.</summary>
+    public async Task<bool> IsDowngradeEnabledAsync(Uri peer, CancellationToken cancelled)
+    {
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/downgrade/enabled");
+        using HttpResponseMessage response = await SendAsync(request, cancelled);
+        return (await ReadAsync(response, cancelled)).AsSpan().Trim((byte)'\n').SequenceEqual("true"u8);
+    }
+
+    /// <summary>Fetches the peer's key hash at a revision. Returns an error if the peer does not have that revision.
+    /// </summary>
+    public async Task<PeerResult<PeerHash>> GetHashAsync(
+        Uri peer, ulong clusterId, long revision, CancellationToken cancelled)
+    {
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/members/hashkv");
+        request.Headers.TryAddWithoutValidation(PeerHeaders.ClusterId, PeerHeaders.ToText(clusterId));
+        request.Content = new ByteArrayContent(
+            Encoding.UTF8.GetBytes(new JsonObject { ["revision"] = revision }.ToJsonString()));
+        request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+        using HttpResponseMessage response = await _http.SendAsync(request, cancelled);
+        if (response.StatusCode != HttpStatusCode.OK)
+            return await RefusalAsync<PeerHash>(response, cancelled);
+        JsonElement root = ParseObject(await ReadAsync(response, cancelled));
+        long current = root.TryGetProperty("header", out JsonElement header) ? Number(header, "revision") : 0;
+        return PeerResult.Of(new PeerHash(
+            current, (uint)Number(root, "hash"), Number(root, "compact_revision"), Number(root, "hash_revision")));
+    }
+
+    /// <summary>Renews a lease on the leader and returns its TTL in seconds.</summary>
+    public async Task<PeerResult<long>> KeepAliveAsync(Uri leader, long lease, CancellationToken cancelled)
+    {
+        (byte[]? body, PeerResult<long> refusal) = await PostAsync<long>(
+            leader, "/leases", new LeaseKeepAliveRequest { ID = lease }, cancelled);
+        return body is null ? refusal : PeerResult.Of(Parse(body, LeaseKeepAliveResponse.Parser).TTL);
+    }
+
+    public async Task<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
+        Uri leader, LeaseTimeToLiveRequest asked, CancellationToken cancelled)
+    {
+        (byte[]? body, PeerResult<LeaseTimeToLiveResponse> refusal) = await PostAsync<LeaseTimeToLiveResponse>(
+            leader, "/leases/internal", new LeaseInternalRequest { LeaseTimeToLiveRequest = asked }, cancelled);
+        if (body is null)
+            return refusal;
+        return Parse(body, LeaseInternalResponse.Parser).LeaseTimeToLiveResponse is { } life
+            ? PeerResult.Of(life)
+            : throw new HttpRequestException("the peer's lease response is empty");
+    }
+
+    /// <summary>Asks the leader to promote a learner.</summary>
+    public async Task<PeerResult<IReadOnlyList<ClusterMember>>> PromoteAsync(
+        Uri leader, ulong id, string token, CancellationToken cancelled)
+    {
+        string path = "/members/promote/" + id.ToString(CultureInfo.InvariantCulture);
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Post, leader, path);
+        if (token.Length > 0)
+            request.Headers.TryAddWithoutValidation("Authorization", token);
+        using HttpResponseMessage response = await _http.SendAsync(request, cancelled);
+        return response.StatusCode == HttpStatusCode.OK
+            ? PeerResult.Of(ParseMembers(await ReadAsync(response, cancelled)))
+            : await RefusalAsync<IReadOnlyList<ClusterMember>>(response, cancelled);
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private async Task<(byte[]? Body, PeerResult<T> Refusal)> PostAsync<T>(
+        Uri peer, string path, IMessage message, CancellationToken cancelled)
+    {
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Post, peer, path);
+        request.Content = new ByteArrayContent(message.ToByteArray());
+        request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/protobuf");
+        using HttpResponseMessage response = await _http.SendAsync(request, cancelled);
+        return response.StatusCode == HttpStatusCode.OK
+            ? (await ReadAsync(response, cancelled), default)
+            : (null, await RefusalAsync<T>(response, cancelled));
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancelled)
+    {
+        HttpResponseMessage response = await _http.SendAsync(request, cancelled);
+        if (response.StatusCode == HttpStatusCode.OK)
+            return response;
+        using (response)
+            throw new HttpRequestException($"the peer returned HTTP status {(int)response.StatusCode}");
+    }
+
+    private static async Task<PeerResult<T>> RefusalAsync<T>(
+        HttpResponseMessage response, CancellationToken cancelled)
+    {
+        string error = await MapTruncationAsync(PeerResponseReader.ReadErrorAsync(response, cancelled));
+        return PeerResult.Refuse<T>(
+            (int)response.StatusCode, error.Length > 0 ? error : response.StatusCode.ToString());
+    }
+
+    private static Task<byte[]> ReadAsync(HttpResponseMessage response, CancellationToken cancelled) =>
+        MapTruncationAsync(ReadBodyAsync(response, cancelled));
+
+    // HttpClient throws IOException for a truncated body, but HttpRequestException for truncated headers. Callers get
+    // the latter for both.
+    private static async Task<T> MapTruncationAsync<T>(Task<T> reading)
+    {
+        try
+        {
+            return await reading;
+        }
+        catch (IOException fault)
+        {
+            throw new HttpRequestException("the peer's response is truncated", fault);
+        }
+    }
+
+    private static async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, CancellationToken cancelled)
+    {
+        byte[] buffer = new byte[AnswerBytesMax];
+        await using Stream body = await response.Content.ReadAsStreamAsync(cancelled);
+        int length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancelled);
+        return length < buffer.Length
+            ? buffer[..length]
+            : throw new HttpRequestException("the peer's response is too large");
+    }
+
+    private static IReadOnlyList<ClusterMember> ParseMembers(byte[] json)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(json);
+            return
+            [
+                .. document.RootElement.EnumerateArray()
+                    .Select(each => MemberJson.Decode(JsonMarshal.GetRawUtf8Value(each), out _)),
+            ];
+        }
+        catch (Exception fault) when (fault is JsonException or InvalidOperationException or FormatException)
+        {
+            throw new HttpRequestException("cannot parse the peer's member list", fault);
+        }
+    }
+
+    private static JsonElement ParseObject(byte[] json)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(json);
+            return document.RootElement.ValueKind == JsonValueKind.Object
+                ? document.RootElement.Clone()
+                : throw new HttpRequestException("the peer's response is not a JSON object");
+        }
+        catch (JsonException fault)
+        {
+            throw new HttpRequestException("cannot parse the peer's response", fault);
+        }
+    }
+
+    private static T Parse<T>(byte[] body, MessageParser<T> parser)
+        where T : IMessage<T>
+    {
+        try
+        {
+            return parser.ParseFrom(body);
+        }
+        catch (InvalidProtocolBufferException fault)
+        {
+            throw new HttpRequestException("cannot parse the peer's response", fault);
+        }
+    }
+
+    private static string Text(JsonElement root, string name) =>
+        root.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.String
+            ? value.GetString()!
+            : "";
+
+    private static long Number(JsonElement root, string name) =>
+        root.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.Number
+            && value.TryGetInt64(out long number)
+            ? number
+            : 0;
+}

@@ -1,0 +1,120 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+
+namespace Kv.Peers.Outbound;
+
+/// <summary>The HTTP client for peers. It uses HTTP/1.1, as etcd does.</summary>
+public sealed class PeerHttp : IDisposable
+{
+    private const int TcpKeepAliveSeconds = 30;
+
+    private readonly HttpMessageInvoker _http;
+    private readonly (string Name, string Value)[] _identity;
+
+    public PeerHttp(IPeerMember member, PeerTransportOptions options)
+    {
+        _identity =
+        [
+            (PeerHeaders.From, member.Id.ToString()),
+            (PeerHeaders.Version, member.Versions.Server),
+            (PeerHeaders.MinClusterVersion, PeerHeaders.OldestCluster),
+            (PeerHeaders.ClusterId, PeerHeaders.ToText(member.ClusterId)),
+            (PeerHeaders.PeerUrls, string.Join(',', options.PeerUrls)),
+        ];
+        _http = new HttpMessageInvoker(CreateSockets(options.DialTimeout, options.Tls));
+    }
+
+    /// <summary>Creates a request with this member's identity headers.</summary>
+    public HttpRequestMessage Create(HttpMethod method, Uri peer, string path)
+    {
+        HttpRequestMessage request = CreateAnonymous(method, peer, path);
+        foreach ((string name, string value) in _identity)
+            request.Headers.TryAddWithoutValidation(name, value);
+        return request;
+    }
+
+    /// <summary>Creates a request without identity headers.</summary>
+    public static HttpRequestMessage CreateAnonymous(HttpMethod method, Uri peer, string path) =>
+        new(method, new Uri(peer, path))
+        {
+            Version = HttpVersion.Version11,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+
+    /// <summary>Sends a request and returns once the response headers have arrived.</summary>
+    /// <exception cref="HttpRequestException">The peer is unreachable or its response is not valid HTTP.</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled or the connect timed out.</exception>
+    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancelled) =>
+        _http.SendAsync(request, cancelled);
+
+    public void Dispose() => _http.Dispose();
+
+    /// <summary>Creates a handler for peer connections, which uses TLS for https URLs.</summary>
+    public static SocketsHttpHandler CreateSockets(
+        TimeSpan dialTimeout, Func<string, SslClientAuthenticationOptions>? tls) => new()
+        {
+            ConnectTimeout = dialTimeout,
+            ConnectCallback = (context, cancelled) => ConnectAsync(context, tls, cancelled),
+            UseProxy = false,
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            ActivityHeadersPropagator = null,
+            MaxResponseDrainSize = 0, // a stream never ends, so do not try to drain it
+            PlaintextStreamFilter = static (context, _) =>
+                ValueTask.FromResult<Stream>(new ReadAheadStream(context.PlaintextStream)),
+        };
+
+    /// <summary>Sends small writes at once, and detects a dead host on an idle connection.</summary>
+    public static void ConfigureTcp(Socket socket)
+    {
+        socket.NoDelay = true;
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, optionValue: true);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, TcpKeepAliveSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, TcpKeepAliveSeconds);
+    }
+
+    // SocketsHttpHandler uses fixed TLS options for all connections, but certificates can change. So the handshake is
+    // done here, and the handler skips its own.
+    private static async ValueTask<Stream> ConnectAsync(
+        SocketsHttpConnectionContext context,
+        Func<string, SslClientAuthenticationOptions>? tls,
+        CancellationToken cancelled)
+    {
+        (EndPoint address, string host) = PeerUrl.Locate(context.DnsEndPoint);
+        Stream plain = await ConnectAsync(address, cancelled);
+        if (tls is null || context.InitialRequestMessage.RequestUri!.Scheme != Uri.UriSchemeHttps)
+            return plain;
+        var secured = new SslStream(plain);
+        try
+        {
+            await secured.AuthenticateAsClientAsync(tls(host), cancelled);
+            return secured;
+        }
+        catch
+        {
+            await secured.DisposeAsync();
+            throw;
+        }
+    }
+
+    // Adds TCP keep-alive to the default connect, so that an idle connection detects a peer that lost power.
+    private static async ValueTask<Stream> ConnectAsync(EndPoint peer, CancellationToken cancelled)
+    {
+        Socket socket = peer is UnixDomainSocketEndPoint
+            ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+            : new Socket(SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            if (socket.ProtocolType == ProtocolType.Tcp)
+                ConfigureTcp(socket);
+            await socket.ConnectAsync(peer, cancelled);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

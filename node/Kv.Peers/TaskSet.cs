@@ -1,0 +1,28 @@
+namespace Kv.Peers;
+
+/// <summary>Tracks background tasks so that their owner can await them on shutdown.</summary>
+internal sealed class TaskSet
+{
+    private readonly Lock _gate = new();
+    private readonly HashSet<Task> _running = [];
+
+    public void Add(Task task)
+    {
+        lock (_gate)
+            _running.Add(task);
+        _ = ForgetAsync(task);
+    }
+
+    public Task WhenAllAsync()
+    {
+        lock (_gate)
+            return Task.WhenAll(_running);
+    }
+
+    private async Task ForgetAsync(Task task)
+    {
+        await task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_gate)
+            _running.Remove(task);
+    }
+}

@@ -1,0 +1,21 @@
+using System.Runtime.InteropServices;
+
+namespace Kv.Primitives;
+
+/// <summary>Lowers thread priority on Linux, where Thread.Priority has no effect. Each Linux thread has its own nice
+/// value, which it can raise without privileges.</summary>
+public static partial class ThreadPriorities
+{
+    private const int Process = 0; // PRIO_PROCESS; on Linux it applies to one thread
+    private const int Self = 0;
+
+    // The usual value for background work. The thread gets idle CPU time, or about a tenth under contention.
+    private const int Niceness = 10;
+
+    /// <summary>Lowers the priority of the calling thread and of any threads it starts later. Failure is ignored.
+    /// </summary>
+    public static void LowerPriority() => _ = SetPriority(Process, Self, Niceness);
+
+    [LibraryImport("libc", EntryPoint = "setpriority")]
+    private static partial int SetPriority(int which, uint who, int niceness);
+}

@@ -1,0 +1,157 @@
+using Kv.Peers.Outbound;
+using Kv.Primitives;
+using Kv.Replication;
+using Kv.Server.Configuration;
+using Kv.Store;
+
+namespace Kv.Server.Boot;
+
+/// <summary>etcd's bootstrap checks: a member without data queries the running members before it creates any files.
+/// </summary>
+internal static class ClusterJoin
+{
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+
+    // The timeout for a new cluster is short, because its other members are usually not running yet.
+    private static readonly TimeSpan NewClusterTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Runs the bootstrap checks. Returns the cluster to join, or null if the cluster is new.</summary>
+    /// <exception cref="BootstrapException">The member cannot start with the given flags.</exception>
+    public static async Task<JoinedCluster?> DiscoverAsync(
+        NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
+    {
+        if (!configuration.Bootstrap.IsNewCluster)
+            return await FetchAsync(configuration, peers, cancelled);
+        IReadOnlyList<NodeUrl> advertised = configuration.Member.AdvertisePeerUrls;
+        if (await InitialCluster.CompareAsync(Own(configuration), advertised, cancelled) is { } mismatch)
+            throw new BootstrapException(mismatch);
+        await RequireNewAsync(configuration, peers, cancelled);
+        return null;
+    }
+
+    /// <summary>Fetches the member list of the existing cluster and finds this member in it by its peer URLs.
+    /// </summary>
+    private static async Task<JoinedCluster> FetchAsync(
+        NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
+    {
+        BootstrapSettings bootstrap = configuration.Bootstrap;
+        (ulong clusterId, IReadOnlyList<ClusterMember> members) =
+            await AskOthersAsync(configuration, peers, RequestTimeout, cancelled)
+            ?? throw new BootstrapException("cannot fetch cluster info from peer urls: could not retrieve cluster "
+                + "information from the given URLs");
+        if (members.Count != bootstrap.Members.Count)
+        {
+            throw new BootstrapException(
+                "error validating peerURLs: member count is unequal: --initial-cluster names "
+                + $"{bootstrap.Members.Count} members, the cluster has {members.Count}");
+        }
+
+        ClusterMember self = (await MatchAsync(bootstrap.Members, members, cancelled))[configuration.Member.Name];
+        await RequireCompatibleAsync(
+            configuration.Member.AnnouncedVersion, members.Where(member => member.Id != self.Id), peers, cancelled);
+        return new JoinedCluster(clusterId, self.Id, [.. members]);
+    }
+
+    /// <summary>Requires that at least one member reports the cluster version, and that no reported version is too old
+    /// or too new for this member.</summary>
+    private static async Task RequireCompatibleAsync(
+        string announced, IEnumerable<ClusterMember> others, PeerClient peers, CancellationToken cancelled)
+    {
+        if (!PeerVersion.TryParse(announced, out PeerVersion own))
+            return;
+        bool isSaid = false;
+        foreach (ClusterMember member in others)
+        {
+            PeerVersion? said = await peers.AskVersionAsync(
+                member, RequestTimeout, static versions => versions.Cluster, cancelled);
+            if (said is not { } cluster)
+                continue;
+            isSaid = true;
+            bool isTooLate = cluster > own &&
+                !(cluster == own with { Minor = own.Minor + 1 } && await IsDowngradingAsync(member, peers, cancelled));
+            if (cluster < PeerVersion.Oldest || isTooLate)
+                throw new BootstrapException("incompatible with current running cluster");
+        }
+
+        if (!isSaid)
+            throw new BootstrapException("incompatible with current running cluster");
+    }
+
+    // Whether a downgrade to the previous minor version is enabled.
+    private static async Task<bool> IsDowngradingAsync(
+        ClusterMember member, PeerClient peers, CancellationToken cancelled) =>
+        await PeerClient.TryEachUrlAsync<bool>(
+            member.PeerUrls,
+            RequestTimeout,
+            async (url, limit) => await peers.IsDowngradeEnabledAsync(url, limit),
+            cancelled) ?? false;
+
+    /// <summary>Checks that this member has not already run in the cluster and lost its data. It would have forgotten
+    /// its votes and the entries it acknowledged.</summary>
+    private static async Task RequireNewAsync(
+        NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
+    {
+        if (configuration.Bootstrap.Members.Count < 2)
+            return;
+        if (await AskOthersAsync(configuration, peers, NewClusterTimeout, cancelled) is not { } found)
+            return;
+
+        // The ID depends on the token. With another token this is another cluster, even if the URLs are the same.
+        ulong id = MemberIdentity.ToMembers([Own(configuration)], configuration.Bootstrap.Token)[0].Id;
+        ClusterMember? self = found.Members.FirstOrDefault(member => member.Id == id);
+        if (self?.ClientUrls.Count > 0)
+            throw new BootstrapException($"member {MemberIds.ToText(self.Id)} has already been bootstrapped");
+    }
+
+    private static Task<(ulong ClusterId, IReadOnlyList<ClusterMember> Members)?> AskOthersAsync(
+        NodeConfiguration configuration, PeerClient peers, TimeSpan patience, CancellationToken cancelled)
+    {
+        InitialMember own = Own(configuration);
+        IEnumerable<string> urls = configuration.Bootstrap.Members
+            .Where(member => member != own).SelectMany(member => member.PeerUrls).Select(url => url.ToString());
+        return PeerClient.TryEachUrlAsync<(ulong, IReadOnlyList<ClusterMember>)>(
+            urls, patience, async (url, limit) => await peers.GetMembersAsync(url, limit), cancelled);
+    }
+
+    /// <summary>Pairs each name in --initial-cluster with one member of the cluster, by peer URLs: a member that has
+    /// not started yet has no name in the cluster.</summary>
+    private static async Task<Dictionary<string, ClusterMember>> MatchAsync(
+        IReadOnlyList<InitialMember> listed, IReadOnlyList<ClusterMember> members, CancellationToken cancelled)
+    {
+        var matched = new Dictionary<string, ClusterMember>(StringComparer.Ordinal);
+        List<InitialMember> entries = [.. listed];
+        List<ClusterMember> unmatched = [.. members];
+
+        // Equal text comes first, so that a member that is down needs no DNS record.
+        Match(new PeerAddresses());
+        Match(await PeerAddresses.ResolveAsync(
+            [.. entries.SelectMany(entry => entry.PeerUrls), .. unmatched.SelectMany(UrlsOf)], cancelled));
+        return unmatched is not [ClusterMember other, ..]
+            ? matched
+            : throw new BootstrapException(
+                "error validating peerURLs: unmatched member while checking PeerURLs: "
+                + $"{MemberIds.ToText(other.Id)} at {string.Join(',', other.PeerUrls)} is not in --initial-cluster");
+
+        void Match(PeerAddresses addresses)
+        {
+            foreach (ClusterMember member in unmatched.ToArray())
+            {
+                if (entries.Find(each => addresses.AreSame(each.PeerUrls, UrlsOf(member))) is not { } entry)
+                    continue;
+                matched[entry.Name] = member;
+                entries.Remove(entry);
+                unmatched.Remove(member);
+            }
+        }
+    }
+
+    private static NodeUrl[] UrlsOf(ClusterMember member) =>
+        [.. member.PeerUrls.Select(text => NodeUrl.TryParse(text, out var url, out _) ? url : null).OfType<NodeUrl>()];
+
+    private static InitialMember Own(NodeConfiguration configuration) =>
+        configuration.Bootstrap.Members.First(member => member.Name == configuration.Member.Name);
+}
+
+/// <summary>The cluster that a member joins.</summary>
+/// <param name="Members">The member list reported by the cluster.</param>
+internal sealed record JoinedCluster(ulong ClusterId, ulong MemberId, IReadOnlyList<ClusterMember> Members);

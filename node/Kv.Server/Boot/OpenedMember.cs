@@ -1,0 +1,139 @@
+using Kv.Primitives;
+using Kv.Replication;
+using Kv.Server.Configuration;
+using Kv.Server.Observers;
+using Kv.Storage;
+using Kv.Storage.Log;
+using Kv.Storage.Pages;
+using Kv.Store;
+using Kv.Store.Leases;
+
+namespace Kv.Server.Boot;
+
+/// <summary>A member's opened and recovered files, and the store in them. At this stage only the lanes are running, and
+/// they are idle.</summary>
+internal sealed class OpenedMember : IDisposable
+{
+    private OpenedMember(MemberFiles files, MemberLanes lanes, OpenedLog log, StoreParts store)
+    {
+        Files = files;
+        Lanes = lanes;
+        Log = log;
+        Store = store;
+    }
+
+    public MemberFiles Files { get; }
+
+    public MemberLanes Lanes { get; }
+
+    public OpenedLog Log { get; }
+
+    public StoreParts Store { get; }
+
+    public ulong MemberId => Log.Contents.Metadata.NodeId;
+
+    public ulong ClusterId => Log.Contents.Metadata.ClusterId;
+
+    /// <summary>Opens the member in the data directory, or creates a new one there.</summary>
+    /// <param name="found">The existing WAL, if the member has run before.</param>
+    /// <param name="joined">The existing cluster that a new member joins; null for a new cluster.</param>
+    /// <exception cref="CorruptDataException">The files are damaged or inconsistent with each other.</exception>
+    /// <exception cref="BootstrapException">The files contain API v2 keys.</exception>
+    /// <exception cref="IOException">The disk failed, or another process has the files open.</exception>
+    public static OpenedMember Open(
+        IDisk disk,
+        NodeConfiguration configuration,
+        LogSummary? found,
+        JoinedCluster? joined,
+        ITokens tokens,
+        MemberLanes lanes,
+        NodeDiagnostics observation)
+    {
+        var logOptions = new LogOptions(Observer: new LogObserver(observation.Metrics.Disk, observation.Log));
+        StorageSettings storage = configuration.Storage;
+        MemberFiles files = storage.Files;
+        LogSummary summary = found ?? CreateLog(disk, files, configuration, joined, logOptions);
+        long start = TimeProvider.System.GetTimestamp();
+        var backend = Backend.Open(disk, files.PageFile, new BackendOptions
+        {
+            CommitLane = lanes.Commit,
+            Pages = new PageFileOptions { Observer = new CommitObserver(observation.Metrics.Disk) },
+            BatchInterval = storage.BatchInterval,
+            BatchOperationsMax = storage.BatchOperationsMax,
+        });
+        Logging.Log.OpenedBackend(observation.Log, files.PageFile, TimeProvider.System.GetElapsedTime(start));
+        OpenedLog opened = MemberLog.Open(disk, files, summary, backend, logOptions);
+        new V2KeysGuard(configuration.Bootstrap.DropsV2Keys).RequireNone(opened.V2Keys, files.Root);
+        if (opened.Repairs.Count > 0)
+            Logging.Log.RepairedMembers(observation.Log, files.PageFile, opened.Repairs);
+        if (opened.Contents.TornTail is { } torn)
+            Logging.Log.RepairedLog(observation.Log, torn.Place.ToString(), torn.Place.Offset);
+        if (found is not null && configuration.Bootstrap.ForcesNewCluster)
+            opened = ForceAlone(opened, backend, configuration, observation);
+        return new OpenedMember(files, lanes, opened, OpenStore(configuration, backend, tokens, lanes, observation));
+    }
+
+    public void Dispose() => Store.Backend.Dispose();
+
+    private static LogSummary CreateLog(
+        IDisk disk, MemberFiles files, NodeConfiguration configuration, JoinedCluster? joined, LogOptions options)
+    {
+        if (joined is null)
+        {
+            ClusterMember[] members =
+                MemberIdentity.ToMembers(configuration.Bootstrap.Members, configuration.Bootstrap.Token);
+            return MemberIdentity.CreateLog(
+                disk, files, members, configuration.Member.Name, options);
+        }
+
+        return MemberLog.Create(
+            disk, files, new LogMetadata(joined.MemberId, joined.ClusterId), members: [], options);
+    }
+
+    private static OpenedLog ForceAlone(
+        OpenedLog opened, Backend backend, NodeConfiguration configuration, NodeDiagnostics observation)
+    {
+        var members = new MembershipStore(backend);
+        string[] peerUrls = [.. configuration.Member.AdvertisePeerUrls.Select(url => url.ToString())];
+        OpenedLog forced = ForcedCluster.Make(opened, members, peerUrls);
+        LogMetadata metadata = opened.Contents.Metadata;
+        Logging.Log.ForcedAlone(
+            observation.Log,
+            MemberIds.ToText(metadata.NodeId),
+            MemberIds.ToText(metadata.ClusterId),
+            forced.State.HardState.Commit);
+        return forced;
+    }
+
+    private static StoreParts OpenStore(
+        NodeConfiguration configuration,
+        Backend backend,
+        ITokens tokens,
+        MemberLanes lanes,
+        NodeDiagnostics observation)
+    {
+        long start = TimeProvider.System.GetTimestamp();
+        var leases = new LeaseStore(backend, MinimalLease(configuration.Timing));
+        var compactions = new CompactionOptions
+        {
+            StepRows = configuration.Compaction.BatchRevisions,
+            Observer = new CompactionObserver(
+                observation.Metrics.Mvcc.Compaction, backend, TimeProvider.System, observation.Log),
+        };
+        var kv = MvccStore.Open(backend, leases, lanes.Compaction, compactions);
+        kv.AnswerBytesMax = MemoryLimits.AnswerBytesMax;
+        Logging.Log.RestoredStore(observation.Log, kv.CurrentRevision, TimeProvider.System.GetElapsedTime(start));
+        Logging.Log.RestoredIndex(observation.Log, backend.ConsistentIndex);
+        return new StoreParts(
+            backend,
+            kv,
+            leases,
+            new AlarmStore(backend),
+            new MembershipStore(backend),
+            new AuthStore(backend),
+            tokens);
+    }
+
+    // The minimum TTL is 1.5 election timeouts, so that a lease survives until a new leader can renew it.
+    private static long MinimalLease(TimingSettings timing) => (long)Math.Ceiling(1.5 * timing.Election.TotalSeconds);
+}

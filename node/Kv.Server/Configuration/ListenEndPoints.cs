@@ -1,0 +1,32 @@
+using System.Net;
+using System.Net.Sockets;
+using Kv.Grpc;
+using Kv.Primitives;
+
+namespace Kv.Server.Configuration;
+
+/// <summary>Converts listen URLs to socket endpoints.</summary>
+internal static class ListenEndPoints
+{
+    private const string Localhost = "localhost";
+
+    /// <param name="tls">Required if the URL uses TLS.</param>
+    public static GrpcEndPoint Of(NodeUrl url, IServerTls? tls)
+    {
+        Invariant.Require(!url.IsTls || tls is not null);
+        return new GrpcEndPoint(Of(url), url.IsTls ? tls : null);
+    }
+
+    /// <summary>One end point per address. An address listed with and without TLS serves both.</summary>
+    public static IEnumerable<GrpcEndPoint> Of(IEnumerable<NodeUrl> urls, IServerTls? tls) => urls
+        .GroupBy(url => Of(url))
+        .Select(same => Of(same.MaxBy(url => url.IsTls)!, tls) with { AllowsClearText = same.Any(url => !url.IsTls) });
+
+    public static EndPoint Of(NodeUrl url)
+    {
+        if (url.IsUnix)
+            return new UnixDomainSocketEndPoint(url.Host);
+        IPAddress address = url.Host == Localhost ? IPAddress.Loopback : IPAddress.Parse(url.Host);
+        return new IPEndPoint(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address, url.Port);
+    }
+}

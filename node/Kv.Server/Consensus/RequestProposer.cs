@@ -1,0 +1,53 @@
+using System.Diagnostics;
+using Etcdserverpb;
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Replication;
+using Kv.Server.Observers;
+using Kv.Server.Tracing;
+using Kv.Store;
+
+namespace Kv.Server.Consensus;
+
+/// <summary>Proposes requests that are not on the hot path and returns the result of applying them.</summary>
+internal sealed class RequestProposer(Proposer proposer, ProposalObserver observer)
+{
+    /// <summary>Proposes a request. Throws <see cref="RpcException"/> with etcd's code and text if it is rejected.
+    /// </summary>
+    /// <param name="onlyInTerm">Applies only to priority requests; see <see cref="Proposer.ProposePriority"/>.</param>
+    public async Task<IMessage?> ProposeAsync(
+        InternalRaftRequest request, Caller caller = default, ulong onlyInTerm = 0)
+    {
+        ulong id = proposer.NextId();
+        request.Header = new RequestHeader { ID = id, Username = caller.UserName, AuthRevision = caller.AuthRevision };
+        byte[] entry = request.ToByteArray();
+        long start = Stopwatch.GetTimestamp();
+        Proposal proposal = proposer.Rent();
+        RequestTrace? trace = Spans.IsEnabled ? RequestTrace.Of(Activity.Current) : null;
+        observer.OnProposing();
+        KvError error = await (HasPriority(request)
+            ? proposer.ProposePriority(proposal, entry, trace, onlyInTerm)
+            : proposer.Propose(proposal, entry, trace));
+        trace?.End(entry, proposal.AppliedAt, error);
+        observer.OnEnded(observer.TimesOf(LoggedRequest.FieldOf(entry)), start, proposal.AppliedAt, error);
+        IMessage? answer = proposal.Reply.Message;
+        proposer.Return(proposal);
+        GrpcErrors.ThrowIfRefused(error);
+        return answer;
+    }
+
+    /// <summary>Proposes a request whose response is a <typeparamref name="TResponse"/>.</summary>
+    public async Task<TResponse> ProposeAsync<TResponse>(InternalRaftRequest request, Caller caller = default)
+        where TResponse : class, IMessage, new() =>
+        await ProposeAsync(request, caller) as TResponse ?? new TResponse();
+
+    // Requests that maintain leases or the cluster, or that free space, have priority.
+    private static bool HasPriority(InternalRaftRequest request) =>
+        request.LeaseRevoke is not null
+        || request.LeaseCheckpoint is not null
+        || request.Compaction is not null
+        || request.Alarm is not null
+        || request.ClusterVersionSet is not null
+        || request.ClusterMemberAttrSet is not null
+        || request.DowngradeInfoSet is not null;
+}

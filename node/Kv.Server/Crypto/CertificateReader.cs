@@ -1,0 +1,14 @@
+using System.Net.Security;
+using Kv.Ctl;
+using Kv.Grpc.Tls;
+
+namespace Kv.Server.Crypto;
+
+/// <summary>Gives etcdctl the server's parsers, so that both accept the same certificates and keys.</summary>
+public sealed class CertificateReader : ICertificateReader
+{
+    public TrustAnchors ReadAuthorities(string path) => CaFile.Read(path, File.ReadAllBytes);
+
+    public SslStreamCertificateContext ReadIdentity(string certificatePath, string keyPath) =>
+        TlsIdentity.Read(certificatePath, keyPath, File.ReadAllBytes).Context;
+}

@@ -1,0 +1,82 @@
+using Kv.Peers;
+using Kv.Peers.Outbound;
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Store;
+
+namespace Kv.Server.Leaders;
+
+/// <summary>Runs leader-only requests on the current leader. Retries until it gets a response or times out, because
+/// there is no leader during an election.</summary>
+internal sealed class LeaderForwarder(
+    ReplicaView view, MembershipStore members, PeerClient peers, TimeProvider time, TimeSpan patience)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    public PeerClient Peers => peers;
+
+    /// <summary>Runs <paramref name="here"/> if this member is the leader, otherwise <paramref name="there"/> with a
+    /// URL of the leader. Retries until the result is not null. Throws with etcd's status on timeout.</summary>
+    public async Task<T> AskAsync<T>(
+        Func<Task<T?>> here, Func<Uri, CancellationToken, Task<T?>> there, CancellationToken cancelled)
+        where T : class
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        limit.CancelAfter(patience);
+        try
+        {
+            while (true)
+            {
+                T? answer = view.IsLeader ? await here() : await TryForwardAsync(there, limit.Token);
+                if (answer is not null)
+                    return answer;
+                await Task.Delay(Pause, time, limit.Token);
+            }
+        }
+        catch (OperationCanceledException) when (!cancelled.IsCancellationRequested)
+        {
+            throw GrpcErrors.ToException(view.Leader == NodeId.None ? KvError.NoLeader : KvError.Timeout);
+        }
+    }
+
+    private async Task<T?> TryForwardAsync<T>(Func<Uri, CancellationToken, Task<T?>> there, CancellationToken limit)
+        where T : class
+    {
+        NodeId leader = view.Leader;
+        IReadOnlyList<string> urls = members.Find(leader.Value)?.PeerUrls ?? [];
+        foreach (string text in urls)
+        {
+            try
+            {
+                if (PeerUrl.TryParse(text, out Uri? url)
+                    && await WhileLeadingAsync(leader, given => there(url, given), limit) is { } answer)
+                {
+                    return answer;
+                }
+            }
+            catch (Exception fault) when (IsUnanswered(fault, limit))
+            {
+                // The leader may have just stepped down or stopped.
+            }
+        }
+
+        return null;
+    }
+
+    // Abandons the request when the leader changes, because a paused or partitioned leader would never respond.
+    private async Task<T?> WhileLeadingAsync<T>(
+        NodeId leader, Func<CancellationToken, Task<T?>> ask, CancellationToken limit)
+    {
+        using var given = CancellationTokenSource.CreateLinkedTokenSource(limit);
+        Task<T?> asked = ask(given.Token);
+        while (!asked.IsCompleted && view.Leader == leader)
+            await Task.WhenAny(asked, Task.Delay(Pause, time, CancellationToken.None));
+        if (!asked.IsCompleted)
+            await given.CancelAsync();
+        return await asked;
+    }
+
+    // HttpClient reports a connect timeout as a cancellation, even though the token was not cancelled.
+    private static bool IsUnanswered(Exception fault, CancellationToken limit) =>
+        fault is HttpRequestException || (fault is OperationCanceledException && !limit.IsCancellationRequested);
+}

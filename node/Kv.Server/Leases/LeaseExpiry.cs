@@ -1,0 +1,136 @@
+using System.Globalization;
+using Etcdserverpb;
+using Grpc.Core;
+using Kv.Server.Consensus;
+using Kv.Server.Leaders;
+using Kv.Server.Logging;
+using Kv.Server.Observers;
+using Kv.Store;
+using Kv.Store.Leases;
+using LeaseCheckpoint = Kv.Store.Leases.LeaseCheckpoint;
+
+namespace Kv.Server.Leases;
+
+/// <summary>On the leader, proposes the revocation of expired leases. It also notifies the lease clock when this member
+/// gains or loses leadership. Only this loop drives the clock, and it does not wait for revocations to finish.
+/// <para>A deposed leader may not know yet that clients are renewing their leases on a new leader. So it confirms its
+/// leadership first, and its proposals are valid only in that term.</para></summary>
+internal sealed class LeaseExpiry(
+    LeaseExpiryTracker clock,
+    AuthStore auth,
+    LeadershipVerifier leadership,
+    RequestProposer requests,
+    TimeProvider time,
+    TimeSpan electionTimeout,
+    NodeDiagnostics observation)
+{
+    // The limit on concurrent revocations, as in etcd.
+    private const int ParallelMax = 16;
+
+    // Leadership is checked this many times per expiry pass. The check is cheap, and a new leader must accept renewals
+    // as soon as clients reach it.
+    private const int TicksPerPass = 5;
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
+
+    private readonly List<long> _expired = [];
+    private readonly List<LeaseCheckpoint> _checkpoints = [];
+
+    /// <summary>Promotes or demotes the lease clock if leadership has changed. Call this only from the loop or before
+    /// the loop starts.</summary>
+    public void SyncLeadership()
+    {
+        ulong term = leadership.Term;
+        if (term == clock.Term)
+            return;
+        if (term != 0)
+            clock.Promote(term, electionTimeout);
+        else
+            clock.Demote();
+    }
+
+    /// <summary>Returns when the node stops, without waiting for pending revocations.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        using var timer = new PeriodicTimer(Interval, time);
+        Task underWay = Task.CompletedTask;
+        try
+        {
+            for (int look = 1; await timer.WaitForNextTickAsync(stop); look++)
+            {
+                SyncLeadership();
+                if (look % TicksPerPass != 0 || !underWay.IsCompleted)
+                    continue;
+                await underWay; // rethrows any exception in this loop
+                if (await TryTakeAsync() is not 0 and var term)
+                    underWay = CarryOutAsync(term, stop);
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The node is stopping.
+        }
+    }
+
+    /// <summary>Collects expired leases and due checkpoints. Returns the term they belong to, or 0 if there is nothing
+    /// to do.</summary>
+    private async ValueTask<ulong> TryTakeAsync()
+    {
+        ulong term = clock.Term;
+        if (term == 0 || clock.IsIdle || await leadership.ProveAsync() != term)
+            return 0;
+        _expired.Clear();
+        _checkpoints.Clear();
+        clock.TakeExpired(_expired);
+        clock.TakeCheckpoints(_checkpoints);
+        return term;
+    }
+
+    private async Task CarryOutAsync(ulong term, CancellationToken stop)
+    {
+        await Parallel.ForEachAsync(
+            _expired,
+            new ParallelOptions { MaxDegreeOfParallelism = ParallelMax },
+            async (id, _) =>
+            {
+                // If leadership was lost, leave the remaining leases to the next leader.
+                if (leadership.Term == term && !stop.IsCancellationRequested)
+                    await RevokeAsync(id, term);
+            });
+        if (_checkpoints.Count > 0)
+            await ProposeCheckpointsAsync(term);
+    }
+
+    // If a revocation fails, the lease clock reports the lease as expired again later.
+    private async Task RevokeAsync(long id, ulong term)
+    {
+        try
+        {
+            // Propose as root, as etcd does. An etcd member would not let an anonymous caller delete the lease's keys.
+            Caller root = auth.IsEnabled ? new Caller(AuthStore.Root, auth.Revision) : default;
+            await requests.ProposeAsync(
+                new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = id } }, root, term);
+            observation.Metrics.Leases.Expired.Increment();
+        }
+        catch (RpcException refused)
+        {
+            // The client already revoked the lease, the leader changed, or the auth revision changed.
+            Log.FailedToRevokeLease(
+                observation.Log, id.ToString("x16", CultureInfo.InvariantCulture), refused.Status.Detail);
+        }
+    }
+
+    private async Task ProposeCheckpointsAsync(ulong term)
+    {
+        var request = new LeaseCheckpointRequest();
+        request.Checkpoints.AddRange(_checkpoints.Select(checkpoint =>
+            new Etcdserverpb.LeaseCheckpoint { ID = checkpoint.Id, RemainingTTL = checkpoint.RemainingTtl }));
+        try
+        {
+            await requests.ProposeAsync(new InternalRaftRequest { LeaseCheckpoint = request }, onlyInTerm: term);
+        }
+        catch (RpcException)
+        {
+            // The leader changed. The new leader writes its own checkpoints later.
+        }
+    }
+}

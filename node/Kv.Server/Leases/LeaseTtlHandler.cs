@@ -1,0 +1,154 @@
+using Etcdserverpb;
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Peers;
+using Kv.Server.Consensus;
+using Kv.Server.Leaders;
+using Kv.Store.Leases;
+
+namespace Kv.Server.Leases;
+
+/// <summary>Serves lease renewals and TTL queries. Only the leader tracks lease expiry, so other members forward them.
+/// The leader confirms its leadership before it renews a lease. Otherwise a deposed leader and the new one could each
+/// keep the same lock alive for a different client.</summary>
+internal sealed class LeaseTtlHandler(
+    LeaseStore book,
+    LeaseExpiryTracker clock,
+    RequestProposer log,
+    LeadershipVerifier leadership,
+    LinearizableReads reads,
+    LeaderForwarder leader)
+{
+    private const int NotFound = 404;
+    private const int Late = 408;
+    private const int Bad = 400;
+    private const int Demoted = 500;
+
+    private const string NotPrimary = "not a primary lessor";
+    private const string LeaseNotFound = "lease not found";
+    private const string Behind = "waiting for node to catch up its applied index has timed out";
+
+    // Compares terms because the lease clock may not have noticed yet that this member lost or regained leadership.
+    private bool IsPrimary => leadership.Term is not 0 and var term && term == clock.Term;
+
+    /// <summary>Renews a lease and returns its TTL in seconds, or 0 if the lease does not exist. Throws with etcd's
+    /// status if no leader responds.</summary>
+    public async Task<long> RenewAsync(long id, CancellationToken cancelled)
+    {
+        if (clock.Renew(id, leadership.ProvenTerm, out long ttl) == LeaseRenewal.Renewed)
+            return ttl;
+
+        Renewal renewal = await leader.AskAsync(
+            async () => ToRenewal(await RenewHereAsync(id)),
+            async (url, limit) => ToRenewal(await leader.Peers.KeepAliveAsync(url, id, limit)),
+            cancelled);
+        return renewal.Ttl;
+    }
+
+    /// <summary>Handles a renewal forwarded by a peer. Fails unless this member is the leader.</summary>
+    public ValueTask<PeerResult<long>> RenewForPeerAsync(long id) => RenewHereAsync(id);
+
+    /// <summary>Returns a lease's remaining TTL and, if requested, its keys. The TTL is -1 if the lease does not exist.
+    /// </summary>
+    public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(
+        LeaseTimeToLiveRequest request, CancellationToken cancelled)
+    {
+        if (IsPrimary)
+            return TimeToLiveHere(request);
+        return await leader.AskAsync(
+            () => Task.FromResult<LeaseTimeToLiveResponse?>(IsPrimary ? TimeToLiveHere(request) : null),
+            async (url, limit) => ToLife(request, await leader.Peers.TimeToLiveAsync(url, request, limit)),
+            cancelled);
+    }
+
+    public async ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveForPeerAsync(
+        LeaseTimeToLiveRequest request)
+    {
+        if (!await IsCaughtUpAsync())
+            return PeerResult.Refuse<LeaseTimeToLiveResponse>(Late, Behind);
+        if (!IsPrimary)
+            return PeerResult.Refuse<LeaseTimeToLiveResponse>(Demoted, NotPrimary);
+        LeaseTimeToLiveResponse life = TimeToLiveHere(request);
+        return life.TTL < 0
+            ? PeerResult.Refuse<LeaseTimeToLiveResponse>(NotFound, LeaseNotFound)
+            : PeerResult.Of(life);
+    }
+
+    private static bool Knows(int status) => status is 200 or NotFound;
+
+    private static Renewal? ToRenewal(PeerResult<long> answer) =>
+        Knows(answer.Status) ? new Renewal(answer.Value) : null;
+
+    private static LeaseTimeToLiveResponse? ToLife(
+        LeaseTimeToLiveRequest request, PeerResult<LeaseTimeToLiveResponse> answer) => answer.Status switch
+        {
+            NotFound => new LeaseTimeToLiveResponse { ID = request.ID, TTL = -1 },
+            _ => answer.Value,
+        };
+
+    private async ValueTask<PeerResult<long>> RenewHereAsync(long id)
+    {
+        ulong term = await leadership.ProveAsync();
+        LeaseRenewal renewal = clock.Renew(id, term, out long ttl);
+        if (renewal == LeaseRenewal.NotFound)
+        {
+            if (!await IsCaughtUpAsync())
+                return PeerResult.Refuse<long>(Late, Behind);
+            renewal = clock.Renew(id, term, out ttl);
+        }
+
+        if (renewal == LeaseRenewal.MustClearCheckpoint && await TryClearCheckpointAsync(id, term))
+            renewal = clock.Renew(id, term, out ttl);
+        return renewal switch
+        {
+            LeaseRenewal.Renewed => PeerResult.Of(ttl),
+            LeaseRenewal.NotFound => PeerResult.Refuse<long>(NotFound, LeaseNotFound),
+            _ => PeerResult.Refuse<long>(Bad, NotPrimary), // the caller retries on the next leader
+        };
+    }
+
+    private async Task<bool> TryClearCheckpointAsync(long id, ulong term)
+    {
+        var checkpoint = new LeaseCheckpointRequest
+        {
+            Checkpoints = { new Etcdserverpb.LeaseCheckpoint { ID = id, RemainingTTL = 0 } },
+        };
+        try
+        {
+            await log.ProposeAsync(new InternalRaftRequest { LeaseCheckpoint = checkpoint }, onlyInTerm: term);
+            return true;
+        }
+        catch (RpcException)
+        {
+            return false;
+        }
+    }
+
+    private LeaseTimeToLiveResponse TimeToLiveHere(LeaseTimeToLiveRequest request)
+    {
+        var response = new LeaseTimeToLiveResponse { ID = request.ID, TTL = -1 };
+        if (!clock.TryGetLifetime(request.ID, out LeaseLifetime life))
+            return response;
+        response.TTL = life.RemainingTtl;
+        response.GrantedTTL = life.GrantedTtl;
+        if (request.Keys && book.TryGetKeys(request.ID, out byte[][]? keys))
+            response.Keys.AddRange(keys.Select(key => UnsafeByteOperations.UnsafeWrap(key)));
+        return response;
+    }
+
+    // Another member may have applied and acknowledged the grant before this member applied it.
+    private async Task<bool> IsCaughtUpAsync()
+    {
+        try
+        {
+            await reads.ConfirmAsync();
+            return true;
+        }
+        catch (RpcException)
+        {
+            return false;
+        }
+    }
+
+    private sealed record Renewal(long Ttl);
+}

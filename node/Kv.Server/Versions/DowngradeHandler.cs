@@ -1,0 +1,66 @@
+using Etcdserverpb;
+using Google.Protobuf;
+using Kv.Primitives;
+using Kv.Server.Consensus;
+using Kv.Store;
+using Membershippb;
+
+namespace Kv.Server.Versions;
+
+/// <summary>Handles cluster downgrade requests. Once a downgrade is enabled, members can be replaced by members one
+/// minor version older. The leader lowers the cluster version and ends the downgrade when all members run the older
+/// version (<see cref="DowngradeMonitor"/>). Every step goes through the Raft log.</summary>
+internal sealed class DowngradeHandler(MembershipStore members, RequestProposer log, LinearizableReads reads)
+{
+    /// <summary>Checks that a downgrade can start now, and throws with etcd's status if not. Returns the cluster
+    /// version as major.minor.</summary>
+    public async Task<string> ValidateAsync(string version)
+    {
+        await CheckAsync(version);
+        return Short(members.Version);
+    }
+
+    /// <summary>Starts a downgrade.</summary>
+    public async Task<string> EnableAsync(string version, Caller caller)
+    {
+        PeerVersion target = await CheckAsync(version);
+        string before = Short(members.Version);
+        await SetAsync(
+            new DowngradeInfoSetRequest { Enabled = true, Ver = target.ToCluster().ToString(fieldCount: 3) }, caller);
+        return before;
+    }
+
+    /// <summary>Cancels the current downgrade. Does nothing if there is none (etcd 3.5 returns an error). Members that
+    /// were already downgraded stay, so the cluster version stays lowered too.</summary>
+    public async Task<string> CancelAsync(Caller caller)
+    {
+        await reads.ConfirmAsync();
+        if (members.Downgrade is not null)
+            await SetAsync(new DowngradeInfoSetRequest(), caller);
+        return Short(members.Version);
+    }
+
+    // Accepts "3.6" or "3.6.4". The patch number is ignored.
+    private static bool TryParse(string text, out PeerVersion version) =>
+        PeerVersion.TryParse(text, out version) || PeerVersion.TryParse(text + ".0", out version);
+
+    private static string Short(string version) => version[..Math.Max(0, version.LastIndexOf('.'))];
+
+    private async Task<PeerVersion> CheckAsync(string version)
+    {
+        if (!TryParse(version, out PeerVersion target))
+            throw GrpcErrors.ToException(KvError.WrongDowngradeVersionFormat);
+        if (!PeerVersion.TryParse(members.Version, out _))
+            throw GrpcErrors.ToException(KvError.ClusterVersionUnavailable);
+        await reads.ConfirmAsync();
+        bool isKnown = PeerVersion.TryParse(members.Version, out PeerVersion cluster);
+        if (!isKnown || target != cluster with { Minor = cluster.Minor - 1 })
+            throw GrpcErrors.ToException(KvError.InvalidDowngradeTargetVersion);
+        if (members.Downgrade is not null)
+            throw GrpcErrors.ToException(KvError.DowngradeInProcess);
+        return target;
+    }
+
+    private Task<IMessage?> SetAsync(DowngradeInfoSetRequest request, Caller caller) =>
+        log.ProposeAsync(new InternalRaftRequest { DowngradeInfoSet = request }, caller);
+}

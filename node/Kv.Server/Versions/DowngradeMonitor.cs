@@ -1,0 +1,63 @@
+using Etcdserverpb;
+using Grpc.Core;
+using Kv.Primitives;
+using Kv.Replication;
+using Kv.Server.Consensus;
+using Kv.Server.Logging;
+using Kv.Store;
+using Membershippb;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Versions;
+
+/// <summary>On the leader, ends a downgrade once all members run the target version, as etcd's monitor does.</summary>
+/// <param name="interval">The time between checks; null disables them.</param>
+internal sealed class DowngradeMonitor(
+    MemberVersions versions,
+    MembershipStore members,
+    ReplicaView view,
+    RequestProposer requests,
+    TimeSpan? interval,
+    TimeProvider time,
+    ILogger log)
+{
+    /// <summary>Returns when the node stops.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        if (interval is not { } pause)
+            return;
+        using var timer = new PeriodicTimer(pause, time);
+        try
+        {
+            while (await timer.WaitForNextTickAsync(stop))
+            {
+                if (view.IsLeader && members.Downgrade is { } target && await IsReachedAsync(target, stop))
+                    await EndAsync(target);
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The node is stopping.
+        }
+    }
+
+    private async Task<bool> IsReachedAsync(string target, CancellationToken stop) =>
+        members.Version == target
+        && PeerVersion.TryParse(target, out PeerVersion wanted)
+        && await versions.AskAsync(stop) is { } found
+        && found.All(version => version == wanted);
+
+    private async Task EndAsync(string target)
+    {
+        try
+        {
+            await requests.ProposeAsync(
+                new InternalRaftRequest { DowngradeInfoSet = new DowngradeInfoSetRequest { Enabled = false } });
+            Log.Downgraded(log, target);
+        }
+        catch (RpcException)
+        {
+            // This member lost leadership. The next leader ends the downgrade.
+        }
+    }
+}

@@ -1,0 +1,77 @@
+using Etcdserverpb;
+using Grpc.Core;
+using Kv.Replication;
+using Kv.Server.Consensus;
+using Kv.Store;
+using Membershippb;
+
+namespace Kv.Server.Versions;
+
+/// <summary>On the leader, sets the cluster version to the oldest member's version, as etcd's monitor does. The version
+/// is capped at <see cref="ProductVersion.InitialCluster"/>, so that members can still move back to etcd 3.5. During a
+/// downgrade, it sets the target version instead.</summary>
+internal sealed class VersionMonitor(
+    MemberVersions versions, MembershipStore members, ReplicaView view, RequestProposer log, TimeProvider time)
+{
+    // The initial cluster version if some member does not report its version.
+    private static readonly Version Unknown = new(3, 0, 0);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan InitialInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Returns when the node stops.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        try
+        {
+            while (true)
+            {
+                if (view.IsLeader)
+                    await DecideAsync(stop);
+                await Task.Delay(members.Version.Length == 0 ? InitialInterval : Interval, time, stop);
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The node is stopping.
+        }
+    }
+
+    private async Task DecideAsync(CancellationToken stop)
+    {
+        bool isSet = Version.TryParse(members.Version, out Version? current);
+        if (isSet && members.Downgrade is { } target)
+        {
+            if (Version.TryParse(target, out Version? lower) && lower < current)
+                await SetAsync(lower);
+            return;
+        }
+
+        Version highest = ProductVersion.HighestCluster(versions.Announced);
+        if (isSet && current >= highest)
+            return;
+        Version decided = await LowestAsync(highest, stop) ?? Unknown;
+        if (!isSet || decided > current)
+            await SetAsync(decided);
+    }
+
+    private async Task SetAsync(Version version)
+    {
+        try
+        {
+            await log.ProposeAsync(new InternalRaftRequest
+            {
+                ClusterVersionSet = new ClusterVersionSetRequest { Ver = version.ToString(fieldCount: 3) },
+            });
+        }
+        catch (RpcException)
+        {
+            // This member lost leadership. The next leader sets the version.
+        }
+    }
+
+    // Returns null if any member does not report its version.
+    private async Task<Version?> LowestAsync(Version highest, CancellationToken stop) =>
+        await versions.AskAsync(stop) is { } found
+            ? found.Select(static version => version.ToCluster()).Append(highest).Min()
+            : null;
+}

@@ -1,0 +1,74 @@
+using Kv.Storage;
+
+namespace Kv.Tools.DataFiles;
+
+/// <summary>Copies the data directory of a stopped node, as a backup before an irreversible change. The copy gets its
+/// final name only when it is complete and synced. An existing copy is left as it is.</summary>
+internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
+{
+    private const int ChunkBytes = 1 << 20;
+
+    /// <returns>False if the copy already exists.</returns>
+    /// <exception cref="CommandFailedException">There is nothing to copy, or not enough disk space.</exception>
+    public bool Run(string from, string to)
+    {
+        string source = Path.TrimEndingDirectorySeparator(Path.GetFullPath(from));
+        string target = Path.TrimEndingDirectorySeparator(Path.GetFullPath(to));
+        if ($"{target}/".StartsWith($"{source}/", StringComparison.Ordinal))
+        {
+            throw new CommandFailedException(
+                $"the target {target} is inside the data directory {source}; choose a directory outside it");
+        }
+
+        if (disk.DirectoryExists(target))
+            return false;
+        if (!disk.DirectoryExists(source) || disk.List(source).Count == 0)
+            throw new CommandFailedException($"{source} has no data to copy");
+
+        string parent = Path.GetDirectoryName(target)!;
+        string partial = target + ".partial";
+        disk.CreateDirectory(parent);
+        if (disk.DirectoryExists(partial))
+            disk.DeleteDirectory(partial);
+        DiskSpaceCheck.Require(freeBytesAt(parent), BytesOf(source), parent);
+
+        CopyDirectory(source, partial);
+        disk.Rename(partial, target);
+        disk.SyncDirectory(parent);
+        return true;
+    }
+
+    private long BytesOf(string path)
+    {
+        if (disk.DirectoryExists(path))
+            return disk.List(path).Sum(name => BytesOf(Path.Combine(path, name)));
+        using IFile file = disk.Open(path, FileAccessMode.Read);
+        return file.Length;
+    }
+
+    private void CopyDirectory(string source, string target)
+    {
+        disk.CreateDirectory(target);
+        foreach (string name in disk.List(source))
+        {
+            string path = Path.Combine(source, name);
+            if (disk.DirectoryExists(path))
+                CopyDirectory(path, Path.Combine(target, name));
+            else
+                CopyFile(path, Path.Combine(target, name));
+        }
+
+        disk.SyncDirectory(target);
+    }
+
+    private void CopyFile(string source, string target)
+    {
+        using IFile from = disk.Open(source, FileAccessMode.Read);
+        using IFile to = disk.Open(target, FileAccessMode.Create);
+        byte[] chunk = new byte[ChunkBytes];
+        long offset = 0;
+        for (int count; (count = from.Read(offset, chunk)) > 0; offset += count)
+            to.Write(offset, chunk.AsSpan(0, count));
+        to.Sync();
+    }
+}
