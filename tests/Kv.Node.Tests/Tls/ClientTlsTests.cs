@@ -6,7 +6,7 @@ using Grpc.Core;
 using Kv.Grpc;
 using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
-using Kv.Server.Peers.Outbound;
+using Kv.Peers.Outbound;
 using Kv.Server.Tls;
 using Kv.Testing;
 
