@@ -1,4 +1,5 @@
 using Kv.Ctl.Commands;
+using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
 
@@ -7,8 +8,6 @@ namespace Kv.Ctl;
 /// <summary>The command line client. Its commands, flags, output and exit codes are those of etcdctl 3.7.</summary>
 public static class Etcdctl
 {
-    internal static Version Version { get; } = typeof(Etcdctl).Assembly.GetName().Version!;
-
     /// <summary>Runs the command line of this process and returns the exit code.</summary>
     /// <param name="arguments">The arguments that follow the program's name.</param>
     public static async Task<int> RunAsync(string[] arguments, ICertificateReader certificates)
@@ -37,27 +36,15 @@ public static class Etcdctl
         }
     }
 
-    internal static Command CreateRoot() => new("etcdctl", "A command line client for kv-node and etcd")
-    {
-        Flags = GlobalFlags.All,
-        Children =
-        [
-            KeyCommands.Get, KeyCommands.Put, KeyCommands.Delete, TxnCommand.Definition, KeyCommands.Compaction,
-            WatchCommand.Definition, LeaseCommands.Group, MemberCommands.Group, EndpointCommands.Group,
-            .. MaintenanceCommands.All, SnapshotCommand.Group, .. LockCommands.All, AuthCommands.Group,
-            UserCommands.Group, RoleCommands.Group, MirrorCommand.Definition, CheckCommands.Group, .. HelpCommands.All,
-        ],
-    };
-
     private static async Task DispatchAsync(string[] arguments, Terminal terminal)
     {
         if (arguments is [Completion.Request, .. var typed])
         {
-            terminal.WriteLines(Completion.Suggest(CreateRoot(), typed));
+            terminal.WriteLines(CommandTree.Suggest(typed));
             return;
         }
 
-        var path = CommandPath.Find(CreateRoot(), arguments);
+        var path = CommandPath.Find(CommandTree.CreateRoot(), arguments);
         if (path is { Commands.Count: 1, UnknownWord: { } unknown })
         {
             throw new CommandException(

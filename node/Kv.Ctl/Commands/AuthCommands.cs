@@ -1,6 +1,5 @@
 using Kv.Ctl.Connections;
 using Kv.Ctl.Output;
-using Kv.Ctl.Parsing;
 
 namespace Kv.Ctl.Commands;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Ctl.Connections;
+using Kv.Ctl.Formats;
 using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
 using Kv.Primitives;

@@ -1,3 +1,5 @@
+using Kv.Ctl.Connections;
+using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 
 namespace Kv.Ctl.Commands;
@@ -8,13 +10,14 @@ internal static class HelpCommands
     public static IReadOnlyList<Command> All =>
     [
         Printing("version", "Show the version", _ =>
-            $"etcdctl version: {Etcdctl.Version.ToString(3)}\nAPI version: {Etcdctl.Version.ToString(2)}\n"),
+            $"etcdctl version: {ClusterClient.Version.ToString(3)}\n"
+            + $"API version: {ClusterClient.Version.ToString(2)}\n"),
         Printing("options", "List the flags that all commands accept", _ =>
             "All commands accept these flags. Each has a variable, such as ETCDCTL_DIAL_TIMEOUT for --dial-timeout.\n\n"
             + HelpText.Of(GlobalFlags.All)),
         Printing("completion <bash|zsh|fish|powershell>", "Print a shell completion script", Script),
         Printing("help [command]", "Show the help of a command", words =>
-            HelpText.Of(CommandPath.Find(Etcdctl.CreateRoot(), words))),
+            HelpText.Of(CommandPath.Find(CommandTree.CreateRoot(), words))),
     ];
 
     private static string Script(string[] words) =>

@@ -5,7 +5,7 @@ using Kv.Ctl.Connections;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
 using static Etcdserverpb.RangeRequest.Types;
-using static Kv.Ctl.CommandException;
+using static Kv.Ctl.Parsing.CommandException;
 using static Kv.Ctl.Parsing.FlagKind;
 
 namespace Kv.Ctl.Commands;

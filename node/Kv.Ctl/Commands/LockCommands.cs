@@ -2,7 +2,7 @@ using Etcdserverpb;
 using Kv.Ctl.Connections;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
-using static Kv.Ctl.CommandException;
+using static Kv.Ctl.Parsing.CommandException;
 
 namespace Kv.Ctl.Commands;
 

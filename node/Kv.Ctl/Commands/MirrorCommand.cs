@@ -1,6 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Ctl.Connections;
+using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 using Mvccpb;
 

@@ -1,7 +1,7 @@
 using Authpb;
 using Etcdserverpb;
 using Kv.Ctl.Parsing;
-using static Kv.Ctl.CommandException;
+using static Kv.Ctl.Parsing.CommandException;
 using Access = Authpb.Permission.Types.Type;
 
 namespace Kv.Ctl.Commands;

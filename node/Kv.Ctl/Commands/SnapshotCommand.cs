@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Ctl.Connections;
+using Kv.Ctl.Options;
 using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
 using Kv.Storage;

@@ -1,6 +1,6 @@
 using Etcdserverpb;
 using Kv.Ctl.Parsing;
-using static Kv.Ctl.CommandException;
+using static Kv.Ctl.Parsing.CommandException;
 
 namespace Kv.Ctl.Commands;
 

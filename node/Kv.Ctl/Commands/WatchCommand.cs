@@ -4,7 +4,7 @@ using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
 using Mvccpb;
-using static Kv.Ctl.CommandException;
+using static Kv.Ctl.Parsing.CommandException;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,4 +1,5 @@
 using Etcdserverpb;
+using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
 using Kv.Grpc.Discovery;

@@ -1,6 +1,8 @@
 using Etcdserverpb;
 using Grpc.Core;
-using Kv.Ctl.Output;
+using Kv.Ctl.Formats;
+using Kv.Ctl.Options;
+using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
 using Metadata = Grpc.Core.Metadata;
 
@@ -25,6 +27,8 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
 
     // Null until the first login, and empty if no token is needed.
     private string? _token = settings.Login is null ? settings.Token : null;
+
+    public static Version Version { get; } = typeof(ClusterClient).Assembly.GetName().Version!;
 
     public TimeSpan CommandTimeout => settings.Flags.Duration(GlobalFlags.CommandTimeout);
 
@@ -145,7 +149,7 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
 
     private Metadata CreateHeaders(CallPolicy policy)
     {
-        var headers = new Metadata { { "client-api-version", Etcdctl.Version.ToString(2) } };
+        var headers = new Metadata { { "client-api-version", Version.ToString(2) } };
         if (_token is { Length: > 0 } token)
             headers.Add("token", token);
         if (policy.RequiresLeader)

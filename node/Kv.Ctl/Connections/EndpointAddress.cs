@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Kv.Ctl.Parsing;
 
 namespace Kv.Ctl.Connections;
 

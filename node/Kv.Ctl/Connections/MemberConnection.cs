@@ -3,6 +3,7 @@ using Etcdserverpb;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Health.V1;
+using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 using Kv.Grpc.Client;
 

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Ctl.Parsing;
 
 namespace Kv.Ctl.Connections;
 

@@ -1,7 +1,9 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
+using Kv.Ctl.Terminals;
 using Kv.Grpc.Tls;
 
 namespace Kv.Ctl.Connections;

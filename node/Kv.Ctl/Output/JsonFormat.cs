@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Ctl.Formats;
 using Mvccpb;
 
 namespace Kv.Ctl.Output;

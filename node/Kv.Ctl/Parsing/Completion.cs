@@ -1,5 +1,3 @@
-using Kv.Ctl.Output;
-
 namespace Kv.Ctl.Parsing;
 
 /// <summary>Shell completion for etcdctl and etcdutl. A script passes the words before the cursor to the program,
@@ -48,12 +46,4 @@ public static class Completion
             """,
         _ => null,
     };
-
-    internal static IEnumerable<string> Suggest(Command root, string[] words)
-    {
-        if (words is [.., "-w" or "--write-out" or "--write-out="])
-            return Printer.Formats;
-        var path = CommandPath.Find(root, words);
-        return path.Command.Children.Select(child => child.Name).Concat(path.Flags.Select(flag => $"--{flag.Name}"));
-    }
 }

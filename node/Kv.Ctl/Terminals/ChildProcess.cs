@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using Kv.Ctl.Parsing;
 
 namespace Kv.Ctl.Terminals;
 

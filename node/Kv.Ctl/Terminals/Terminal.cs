@@ -1,5 +1,5 @@
 using System.Text;
-using Kv.Ctl.Output;
+using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
 
 namespace Kv.Ctl.Terminals;

@@ -21,15 +21,16 @@ internal sealed class RequestProposer(Proposer proposer, ProposalObserver observ
         ulong id = proposer.NextId();
         request.Header = new RequestHeader { ID = id, Username = caller.UserName, AuthRevision = caller.AuthRevision };
         byte[] entry = request.ToByteArray();
+        int field = LoggedRequest.FieldOf(entry);
         long start = Stopwatch.GetTimestamp();
         Proposal proposal = proposer.Rent();
         RequestTrace? trace = Spans.IsEnabled ? RequestTrace.Of(Activity.Current) : null;
         observer.OnProposing();
-        KvError error = await (HasPriority(request)
+        KvError error = await (ApiMethods.IsPriorityEntry(field)
             ? proposer.ProposePriority(proposal, entry, trace, onlyInTerm)
             : proposer.Propose(proposal, entry, trace));
         trace?.End(entry, proposal.AppliedAt, error);
-        observer.OnEnded(observer.TimesOf(LoggedRequest.FieldOf(entry)), start, proposal.AppliedAt, error);
+        observer.OnEnded(observer.TimesOf(field), start, proposal.AppliedAt, error);
         IMessage? answer = proposal.Reply.Message;
         proposer.Return(proposal);
         GrpcErrors.ThrowIfRefused(error);
@@ -40,14 +41,4 @@ internal sealed class RequestProposer(Proposer proposer, ProposalObserver observ
     public async Task<TResponse> ProposeAsync<TResponse>(InternalRaftRequest request, Caller caller = default)
         where TResponse : class, IMessage, new() =>
         await ProposeAsync(request, caller) as TResponse ?? new TResponse();
-
-    // Requests that maintain leases or the cluster, or that free space, have priority.
-    private static bool HasPriority(InternalRaftRequest request) =>
-        request.LeaseRevoke is not null
-        || request.LeaseCheckpoint is not null
-        || request.Compaction is not null
-        || request.Alarm is not null
-        || request.ClusterVersionSet is not null
-        || request.ClusterMemberAttrSet is not null
-        || request.DowngradeInfoSet is not null;
 }

@@ -1,5 +1,5 @@
 using System.Net.Security;
-using Kv.Ctl;
+using Kv.Ctl.Terminals;
 using Kv.Grpc.Tls;
 
 namespace Kv.Server.Crypto;

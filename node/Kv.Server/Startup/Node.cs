@@ -339,7 +339,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             Admission = services.Learner.Admit,
             Hold = services.Arrival.Hold,
             Budget = services.Budget,
-            HasPriority = PriorityMethods.IsPriority,
+            HasPriority = ApiMethods.HasPriority,
             Backpressure = services.Backpressure,
             Faulted = new CallFaultHandler(log, OnDamage).OnFaulted,
             Observer = new CallObserver(

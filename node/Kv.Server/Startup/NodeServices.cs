@@ -56,7 +56,7 @@ internal sealed class NodeServices
         _proposer = new Proposer(
             replicated.Inbox, RequestIds, replicated.View, configuration.Limits.RequestBytesMax);
         Budget = MemoryLimits.ToBudget(configuration.Limits, MemoryLimits.MemoryBytes);
-        Backpressure = new Backpressure(WriteMethods.IsWrite, () => _proposer.Backlog.IsBusy);
+        Backpressure = new Backpressure(ApiMethods.IsThrottledWrite, () => _proposer.Backlog.IsBusy);
         observation.Metrics.Load.ReadFrom(Budget, _proposer);
         _observation = observation;
         _proposals = new ProposalObserver(observation.Metrics.Server.Proposals, observation.Metrics.Requests);

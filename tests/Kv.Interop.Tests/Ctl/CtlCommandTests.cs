@@ -1,6 +1,7 @@
 using Grpc.Core;
-using Kv.Ctl;
+using Kv.Ctl.Commands;
 using Kv.Ctl.Connections;
+using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Sessions;
@@ -130,6 +131,9 @@ public sealed class CtlCommandTests : IAsyncLifetime
         Assert.Equal("c\nv\n", await AskAsync(Endpoint, "get a z --min-mod-rev 4 --max-mod-rev 4"));
         Assert.Equal(await AskAsync(Endpoint, "get a z -wjson"), await AskAsync(Endpoint, "get a z -wjson --stream"));
         Assert.Contains("larger than max", (await TryAsync(Endpoint, "put a long --max-request-bytes 4")).Errors);
+        Assert.Matches(
+            @"grpc: received message larger than max \(\d+ vs. 4\)",
+            (await TryAsync(Endpoint, "get a --max-recv-bytes 4")).Errors);
     }
 
     [Fact]

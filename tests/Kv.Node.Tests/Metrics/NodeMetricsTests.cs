@@ -7,6 +7,7 @@ using Kv.Primitives;
 using Kv.Raft;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Metrics;
 
@@ -86,6 +87,23 @@ public sealed class NodeMetricsTests
             "grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 0\n",
             text);
         Assert.Equal(17 * server.Methods.Count, LinesOf("grpc_server_handled_total{", text).Length);
+    }
+
+    [Fact]
+    public async Task Every_metric_keeps_its_released_name_type_and_labels()
+    {
+        await using var server = new GrpcServer(new GrpcServerOptions());
+        server.Add(Watch.BindService(new NoWatchers()));
+        using var metrics = new NodeMetrics(() => server.Methods, isExtensive: true);
+        MakeEverySeries(metrics);
+        metrics.Handling!.Observe(server.Methods[0], TimeSpan.Zero);
+
+        Transcript.Check("released-metrics.txt", _ => string.Join('\n', metrics.Registry.Families.Select(family =>
+        {
+            var shape = new Shape();
+            family.Visit(shape);
+            return $"{family.Name} {family.Kind} {shape.Labels} {shape.Buckets}";
+        })));
     }
 
     [Fact]

@@ -1,4 +1,6 @@
-namespace Kv.Ctl.Parsing;
+using Kv.Ctl.Parsing;
+
+namespace Kv.Ctl.Commands;
 
 internal static class HelpText
 {

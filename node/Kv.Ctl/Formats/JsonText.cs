@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf;
 
-namespace Kv.Ctl.Output;
+namespace Kv.Ctl.Formats;
 
 /// <summary>Builds a JSON object byte for byte as Go does. <c>Add</c> omits empty values, like Go's "omitempty";
 /// <c>Set</c> always writes the property.</summary>

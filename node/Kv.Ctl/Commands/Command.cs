@@ -1,4 +1,6 @@
-namespace Kv.Ctl.Parsing;
+using Kv.Ctl.Parsing;
+
+namespace Kv.Ctl.Commands;
 
 /// <param name="Usage">The name, followed by the positional arguments.</param>
 /// <param name="Run">Null for a group of subcommands.</param>

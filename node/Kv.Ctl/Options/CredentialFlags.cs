@@ -1,6 +1,6 @@
 using Kv.Ctl.Parsing;
 
-namespace Kv.Ctl;
+namespace Kv.Ctl.Options;
 
 /// <summary>The flags for access to one cluster. make-mirror has a second set with the prefix "dest-".</summary>
 internal sealed class CredentialFlags(string prefix)

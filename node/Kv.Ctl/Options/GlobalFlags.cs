@@ -1,9 +1,9 @@
-using Kv.Ctl.Output;
+using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
 using static Kv.Ctl.Parsing.FlagKind;
 
-namespace Kv.Ctl;
+namespace Kv.Ctl.Options;
 
 /// <summary>The flags that every command accepts. Each can also be set by an ETCDCTL_ variable.</summary>
 internal static class GlobalFlags

@@ -1,4 +1,6 @@
-namespace Kv.Ctl.Parsing;
+using Kv.Ctl.Parsing;
+
+namespace Kv.Ctl.Commands;
 
 /// <summary>The command that a command line selects, with its ancestors. Flags may stand anywhere.</summary>
 /// <param name="Rest">The command line without the command names.</param>

@@ -1,4 +1,4 @@
-namespace Kv.Ctl;
+namespace Kv.Ctl.Parsing;
 
 /// <summary>The exit codes of etcdctl.</summary>
 internal enum ExitCode

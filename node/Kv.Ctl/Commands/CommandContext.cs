@@ -1,9 +1,10 @@
 using Kv.Ctl.Connections;
+using Kv.Ctl.Options;
 using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
 
-namespace Kv.Ctl;
+namespace Kv.Ctl.Commands;
 
 /// <summary>The arguments, output and connections of one running command.</summary>
 internal sealed class CommandContext(Arguments arguments, Terminal terminal) : IDisposable
