@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
@@ -47,7 +48,13 @@ internal static class ServerHost
             grpc.MaxReceiveMessageSize = null;
         });
         WebApplication application = builder.Build();
-        application.MapGrpcService(typed);
+
+        // The first typed call builds the routes, so that they do not delay the node's start.
+        var routes = new Lazy<RequestDelegate>(() => ((IApplicationBuilder)application).New()
+            .UseRouting()
+            .UseEndpoints(endpoints => endpoints.MapGrpcService(typed))
+            .Build());
+        application.Run(context => routes.Value(context));
         return application;
     }
 

@@ -4,7 +4,9 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Kv.Grpc;
 
 /// <summary>Collects a server's methods. It prepares the typed ones for <c>MapGrpcService</c>: their handlers get the
-/// <see cref="GrpcCall"/> as their context, as raw handlers do, and parse errors get grpc-go's texts.</summary>
+/// <see cref="GrpcCall"/> as their context, as raw handlers do, and parse errors get grpc-go's texts.
+/// <para>All messages are mapped as <see cref="object"/>. Otherwise native AOT builds Grpc.AspNetCore's generic types
+/// for each pair of message types at startup, which takes 40 ms and 12 MB.</para></summary>
 internal sealed class MethodBinder(Action<string, Exception>? faulted) : ServiceBinderBase
 {
     private readonly OrderedDictionary<string, GrpcMethod> _methods = [];
@@ -25,22 +27,26 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         UnaryServerMethod<TRequest, TResponse>? handler) =>
-        _typed.AddMethod(Register(method), (request, context) => handler!(request, CallOf(context)));
+        _typed.AddMethod(Register(method), (object request, ServerCallContext context) =>
+            AwaitAsync(handler!((TRequest)request, CallOf(context)), ResultOf<TResponse>));
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _typed.AddMethod(Register(method), (requests, context) => handler!(requests, CallOf(context)));
+        _typed.AddMethod(Register(method), (IAsyncStreamReader<object> requests, ServerCallContext context) =>
+            AwaitAsync(handler!(new Reader<TRequest>(requests), CallOf(context)), ResultOf<TResponse>));
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _typed.AddMethod(Register(method), (request, output, context) => handler!(request, output, CallOf(context)));
+        _typed.AddMethod(Register(method), new ServerStreamingServerMethod<object, object>(
+            (request, responses, context) => handler!((TRequest)request, responses, CallOf(context))));
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _typed.AddMethod(Register(method), (input, output, context) => handler!(input, output, CallOf(context)));
+        _typed.AddMethod(Register(method), new DuplexStreamingServerMethod<object, object>(
+            (requests, responses, context) => handler!(new Reader<TRequest>(requests), responses, CallOf(context))));
 
     /// <summary>Adds a raw handler, which replaces a service's handler for the same path.</summary>
     public void AddRaw(string path, RawUnaryMethod answer)
@@ -56,20 +62,30 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
     private static GrpcCall CallOf(ServerCallContext context) =>
         ((TypedCallFeatures)context.GetHttpContext().Features).Call;
 
-    private Method<TRequest, TResponse> Register<TRequest, TResponse>(Method<TRequest, TResponse> method)
+    private static object ResultOf<T>(Task completed) => ((Task<T>)completed).GetAwaiter().GetResult()!;
+
+    private static async Task<object> AwaitAsync(Task response, Func<Task, object> resultOf)
+    {
+        await response;
+        return resultOf(response);
+    }
+
+    private Method<object, object> Register<TRequest, TResponse>(Method<TRequest, TResponse> method)
     {
         var described = new GrpcMethod(method.Type, method.ServiceName, method.Name);
         if (!_methods.TryAdd(described.Path, described) && !_raw.ContainsKey(described.Path))
             throw new ArgumentException($"The method {described.Path} was added twice.");
 
-        var requests = new Marshaller<TRequest>(method.RequestMarshaller.ContextualSerializer, Parse);
-        return new(method.Type, method.ServiceName, method.Name, requests, method.ResponseMarshaller);
+        // A server only writes responses and only parses requests, so one marshaller serves both directions.
+        var messages = new Marshaller<object>(
+            (response, output) => method.ResponseMarshaller.ContextualSerializer((TResponse)response, output), Parse);
+        return new(method.Type, method.ServiceName, method.Name, messages, messages);
 
-        TRequest Parse(DeserializationContext message)
+        object Parse(DeserializationContext message)
         {
             try
             {
-                return method.RequestMarshaller.ContextualDeserializer(message);
+                return method.RequestMarshaller.ContextualDeserializer(message)!;
             }
             catch (Exception fault) when (fault is not RpcException)
             {
@@ -79,5 +95,12 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
                 throw new RpcException(new Status(StatusCode.Internal, $"grpc: {problem}: {fault.Message}"));
             }
         }
+    }
+
+    private sealed class Reader<T>(IAsyncStreamReader<object> inner) : IAsyncStreamReader<T>
+    {
+        public T Current => (T)inner.Current;
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => inner.MoveNext(cancellationToken);
     }
 }

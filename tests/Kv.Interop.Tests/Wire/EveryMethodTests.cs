@@ -58,6 +58,7 @@ public sealed class EveryMethodTests
         await using TestCluster cluster = await TestCluster.StartAsync(
             [NodeProgram.Ours], "--bcrypt-cost", "4", "--strict-reconfig-check=false");
         using var client = new RawGrpc(cluster.Nodes["m1"].Url);
+        await ClusterVersion.WaitForAsync(cluster.Nodes["m1"].Url);
         await cluster.JoinAsync("m2", NodeProgram.Ours);
         await cluster.LeadAsync("m1");
         (ulong first, ulong second) = (await cluster.IdOfAsync("m1"), await cluster.IdOfAsync("m2"));
@@ -97,6 +98,28 @@ public sealed class EveryMethodTests
 
         Transcript.Check("every-method.txt", command => string.Join(
             '\n', command.Verb == "errors" ? errors : responses.Keys.Order(StringComparer.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Settings_meant_for_other_ASP_NET_applications_have_no_effect()
+    {
+        using var folder = new TempDirectory();
+        await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(folder["m1"])
+        {
+            Environment = new Dictionary<string, string>
+            {
+                ["ASPNETCORE_URLS"] = "invalid",
+                ["ASPNETCORE_PREFERHOSTINGURLS"] = "true",
+                ["ASPNETCORE_WEBROOT"] = folder["web"],
+                ["ASPNETCORE_STARTUPTIMEOUTSECONDS"] = "0",
+                ["DOTNET_STARTUPTIMEOUTSECONDS"] = "0",
+                ["Kestrel__Endpoints__Http__Url"] = "invalid",
+            },
+        });
+        using var client = new RawGrpc(node.Url);
+
+        Assert.True((await client.CallAsync("/etcdserverpb.Maintenance/Status", [[]])).Succeeded);
+        Assert.False(Directory.Exists(folder["web"]));
     }
 
     // Omits the explanation that Google.Protobuf adds to a parse error.
