@@ -12,8 +12,5 @@ public sealed class ConfProposal(ConfChange change)
 
     public Task<KvError> Done => _done.Task;
 
-    /// <summary>The deadline, in replica ticks.</summary>
-    internal long Deadline { get; set; }
-
     internal void Finish(KvError error) => _done.TrySetResult(error);
 }

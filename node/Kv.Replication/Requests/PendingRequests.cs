@@ -3,8 +3,17 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-/// <summary>Submits proposals to Raft and times them out. They are queued in arrival order, which is also deadline
-/// order. The apply thread completes the ones that get applied.
+/// <summary>Submits proposals to Raft and times them out. The apply thread completes the ones that get applied.
+/// A write or membership change that no leader can take waits in one queue, <c>_unsent</c>.
+/// <code>
+///   Propose ──► RaftNode ──┬─ this member leads ────► appended to the log
+///                  ▲       ├─ another member leads ─► forwarded; ForwardedRequests matches the entry by its ID
+///      new leader, │       └─ no leader, a transfer, or the leader was lost before the message left
+///       each tick  │                │
+///                  └── _unsent ◄────┘
+/// </code>
+/// <para>A proposal that another member forwarded cannot wait here: its client and deadline are on that member, and
+/// etcd's protocol has no message to hand it back. Raft keeps it in <c>HeldProposals</c>.</para>
 /// <para>As in etcd, a request waits for a leader until its deadline instead of failing, which avoids retry storms
 /// during an election.</para>
 /// <para>Unlike in etcd, a request sent to a former leader times out early. If its entry survived, it precedes the new
@@ -16,73 +25,31 @@ namespace Kv.Replication;
 internal sealed class PendingRequests(
     RaftNode raft, ForwardedRequests forwarded, TimeoutReasons reasons, int ticksMax, int graceTicks)
 {
-    private readonly Queue<Waiter> _proposals = new();
-    private readonly Queue<Waiter> _orphans = new(); // sent to a former leader
-    private readonly Queue<ConfProposal> _changes = new();
+    private readonly Queue<Request> _unsent = new();
 
-    // Proposals that have not been appended or forwarded, because there is no leader, or because leadership is being
-    // transferred.
-    private readonly Queue<(Proposal Proposal, long Round)> _unsent = new();
-    private readonly Queue<ConfProposal> _unsentChanges = new();
+    // One timer for each request, sent or not, earliest deadline first.
+    private Queue<RequestTimer> _timers = new();
     private long _now;
 
-    public void Propose(Proposal proposal)
-    {
-        long round = proposal.Round;
-        if (TryOffer(proposal, round))
-            _proposals.Enqueue(new Waiter(proposal, round, _now + ticksMax));
-    }
+    public void Propose(Proposal proposal) => Submit(new Request(proposal, proposal.Round));
 
-    public void Propose(ConfProposal proposal)
-    {
-        proposal.Deadline = _now + ticksMax;
-        if (TryOffer(proposal))
-            _changes.Enqueue(proposal);
-    }
+    public void Propose(ConfProposal proposal) => Submit(new Request(proposal));
 
     /// <summary>Called when a new leader is known.</summary>
     public void OnLeader()
     {
-        HashSet<Proposal> unsent = [.. _unsent.Select(each => each.Proposal)];
-        for (int left = _proposals.Count; left > 0; left--)
-        {
-            Waiter waiter = _proposals.Dequeue();
-            if (waiter.IsWaiting)
-                (unsent.Contains(waiter.Proposal) ? _proposals : _orphans).Enqueue(waiter);
-        }
-
+        HashSet<Request> unsent = [.. _unsent];
+        UpdateTimers(timer => timer.Request.Subject is Proposal && !unsent.Contains(timer.Request)
+            ? timer with { IsAtFormerLeader = true }
+            : timer);
         OfferUnsent();
     }
 
     /// <summary>Called when the current leader has committed its first entry.</summary>
-    public void OnTermCommitted()
-    {
-        for (int left = _orphans.Count; left > 0; left--)
-        {
-            Waiter orphan = _orphans.Dequeue();
-            if (orphan.Deadline > _now + graceTicks)
-                orphan = orphan with { Deadline = _now + graceTicks, IsCutShort = true };
-            _orphans.Enqueue(orphan);
-        }
-    }
-
-    // Retries the unsent proposals. Call this whenever a leader may have become available.
-    private void OfferUnsent()
-    {
-        for (int left = _unsent.Count; left > 0; left--)
-        {
-            (Proposal proposal, long round) = _unsent.Dequeue();
-            if (proposal.IsWaiting(round))
-                TryOffer(proposal, round);
-        }
-
-        for (int left = _unsentChanges.Count; left > 0; left--)
-        {
-            ConfProposal proposal = _unsentChanges.Dequeue();
-            if (!proposal.Done.IsCompleted)
-                TryOffer(proposal);
-        }
-    }
+    public void OnTermCommitted() =>
+        UpdateTimers(timer => timer.IsAtFormerLeader && timer.Deadline > _now + graceTicks
+            ? timer with { Deadline = _now + graceTicks, IsCutShort = true }
+            : timer);
 
     /// <summary>Handles a proposal that Raft dropped. If it was never sent, it is queued for the next leader. If
     /// another leader's entry overwrote it, its outcome is unknown and it is left to time out.</summary>
@@ -92,12 +59,12 @@ internal sealed class PendingRequests(
         if (entry.Tag is Proposal proposal && neverLeft)
         {
             forwarded.Remove(proposal);
-            _unsent.Enqueue((proposal, proposal.Round));
+            _unsent.Enqueue(new Request(proposal, proposal.Round));
         }
         else if (entry.Tag is ConfProposal change && neverLeft)
         {
             forwarded.Remove(change);
-            _unsentChanges.Enqueue(change);
+            _unsent.Enqueue(new Request(change));
         }
         else if (entry.Tag is ConfProposal replaced)
         {
@@ -109,30 +76,48 @@ internal sealed class PendingRequests(
     {
         _now++;
         OfferUnsent();
-        Expire(_orphans);
-        Expire(_proposals);
-        while (_changes.TryPeek(out ConfProposal? change) && (change.Done.IsCompleted || change.Deadline <= _now))
+        Expire();
+    }
+
+    private void Submit(Request request)
+    {
+        if (TryOffer(request))
+            _timers.Enqueue(new RequestTimer(request, _now + ticksMax));
+    }
+
+    private void UpdateTimers(Func<RequestTimer, RequestTimer> update) =>
+        _timers = new Queue<RequestTimer>(_timers.Select(update).OrderBy(timer => timer.Deadline));
+
+    private void OfferUnsent()
+    {
+        for (int left = _unsent.Count; left > 0; left--)
         {
-            forwarded.Remove(change);
-            _changes.Dequeue().Finish(reasons.Explain(ticksMax));
+            Request request = _unsent.Dequeue();
+            if (request.IsWaiting)
+                TryOffer(request);
         }
     }
 
-    private void Expire(Queue<Waiter> waiters)
+    private void Expire()
     {
         var ended = new Completions();
-        HashSet<(Proposal, long)>? unsent = null;
-        while (waiters.TryPeek(out Waiter first) && (first.Deadline <= _now || !first.IsWaiting))
+        HashSet<Request>? unsent = null;
+        while (_timers.TryPeek(out RequestTimer first) && (first.Deadline <= _now || !first.Request.IsWaiting))
         {
-            waiters.Dequeue();
-            if (first.Proposal.TryClaim(first.Round))
+            _timers.Dequeue();
+            if (first.Request.Subject is ConfProposal change)
+            {
+                forwarded.Remove(change);
+                change.Finish(reasons.Explain(ticksMax));
+            }
+            else if (first.Request.Subject is Proposal proposal && proposal.TryClaim(first.Request.Round))
             {
                 KvError why = first.IsCutShort ? KvError.TimeoutDueToLeaderFailure : reasons.Explain(ticksMax);
-                if (raft.LeaderId == NodeId.None && (unsent ??= [.. _unsent]).Contains((first.Proposal, first.Round)))
+                if (raft.LeaderId == NodeId.None && (unsent ??= [.. _unsent]).Contains(first.Request))
                     why = KvError.TimeoutWithoutLeader;
-                forwarded.Remove(first.Proposal);
-                first.Proposal.Settle(why, entryMayStillCome: true);
-                ended.Add(first.Proposal);
+                forwarded.Remove(proposal);
+                proposal.Settle(why, entryMayStillCome: true);
+                ended.Add(proposal);
             }
         }
 
@@ -141,6 +126,10 @@ internal sealed class PendingRequests(
     }
 
     // Returns false if the proposal was rejected and completed with an error.
+    private bool TryOffer(Request request) => request.Subject is Proposal proposal
+        ? TryOffer(proposal, request.Round)
+        : TryOffer((ConfProposal)request.Subject);
+
     private bool TryOffer(Proposal proposal, long round)
     {
         if (proposal.OnlyInTerm is not 0 and var term)
@@ -155,7 +144,7 @@ internal sealed class PendingRequests(
                 forwarded.Add(proposal, round);
                 return true;
             case ProposeOutcome.NoLeader or ProposeOutcome.Transferring:
-                _unsent.Enqueue((proposal, round));
+                _unsent.Enqueue(new Request(proposal, round));
                 return true;
             default:
                 return true;
@@ -183,7 +172,7 @@ internal sealed class PendingRequests(
                 forwarded.Add(proposal);
                 return true;
             case ProposeOutcome.NoLeader or ProposeOutcome.Transferring:
-                _unsentChanges.Enqueue(proposal);
+                _unsent.Enqueue(new Request(proposal));
                 return true;
             default:
                 return true;
@@ -200,9 +189,14 @@ internal sealed class PendingRequests(
         ended.Send();
     }
 
-    // Proposals are pooled, so Round identifies which use of the object this waiter refers to. Deadline is in ticks.
-    private readonly record struct Waiter(Proposal Proposal, long Round, long Deadline, bool IsCutShort = false)
+    // A Proposal or a ConfProposal. Proposals are pooled, so Round identifies which use of the object is meant.
+    private readonly record struct Request(object Subject, long Round = 0)
     {
-        public bool IsWaiting => Proposal.IsWaiting(Round);
+        public bool IsWaiting =>
+            Subject is Proposal proposal ? proposal.IsWaiting(Round) : !((ConfProposal)Subject).Done.IsCompleted;
     }
+
+    // Deadline is in ticks.
+    private readonly record struct RequestTimer(
+        Request Request, long Deadline, bool IsAtFormerLeader = false, bool IsCutShort = false);
 }
