@@ -91,7 +91,11 @@ public sealed class RaftNode
     public void Tick() => _roles.Tick();
 
     /// <summary>Processes a message from another node. Never throws, whatever the message contains.</summary>
-    public void Step(Message message) => _roles.Step(message);
+    public void Step(Message message)
+    {
+        _state.Options.Trace?.OnReceived(message);
+        _roles.Step(message);
+    }
 
     /// <summary>Starts an election now. Returns false if this node may not campaign.</summary>
     public bool Campaign() => _roles.Campaign();
@@ -165,6 +169,7 @@ public sealed class RaftNode
         _state.Outbox.MoveTo(output, isNothingPending);
         _leader.OnCommittedHandedOut(
             _state.Log.TakeCommitted(output.Committed, _state.Options.CommittedBytesMax));
+        _state.Options.Trace?.OnOutput(output);
         return !output.IsEmpty;
     }
 
@@ -185,7 +190,11 @@ public sealed class RaftNode
         bool wasRestoring = _state.Log.IsRestoring;
         _state.Log.OnApplied(index);
         if (wasRestoring && !_state.Log.IsRestoring)
+        {
             _appliedConf = Conf;
+            _state.Options.Trace?.OnSnapshotInstalled(index);
+        }
+
         if (Role == RaftRole.Leader)
             _leader.LeaveJointIfDue();
     }

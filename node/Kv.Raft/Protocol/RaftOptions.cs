@@ -42,6 +42,9 @@ public sealed record RaftOptions
     /// <summary>The maximum size of the forwarded proposals that are buffered during a leader change.</summary>
     public long HeldBytesMax { get; init; } = 64 * 1024 * 1024;
 
+    /// <summary>Null unless debug logging is on.</summary>
+    public IRaftTrace? Trace { get; init; }
+
     /// <summary>The maximum size of one <see cref="Output.Committed"/> batch, so that a backlog is applied in steps. A
     /// single larger entry is still handed out.</summary>
     public long CommittedBytesMax { get; init; } = 4 * 1024 * 1024;

@@ -63,6 +63,12 @@ internal sealed class Election(RaftState state)
             Term = isGranted ? request.Term : state.Term,
             Reject = !isGranted,
         });
+        if (!isGranted)
+        {
+            state.Options.Trace?.OnDecided(
+                isFree ? RaftDecision.CandidateLogIsBehind : RaftDecision.AlreadyVoted, request.From);
+        }
+
         return isGranted && !isPreVote;
     }
 

@@ -40,6 +40,8 @@ internal sealed class Roles
 
     private RaftRole Role => _state.Role;
 
+    private IRaftTrace? Trace => _state.Options.Trace;
+
     public void Tick()
     {
         _electionElapsed++;
@@ -53,6 +55,7 @@ internal sealed class Roles
         {
             _electionElapsed = 0;
             DrawElectionTimeout();
+            Trace?.OnDecided(RaftDecision.ElectionTimedOut, _state.Leader);
             Campaign();
         }
     }
@@ -104,6 +107,7 @@ internal sealed class Roles
 
         // The election timer keeps running, so if the pre-vote fails, this node still campaigns at the usual time.
         _ended = id;
+        Trace?.OnDecided(RaftDecision.LeaderRefusesConnections, id);
         if (CanCampaign() && !_state.Log.HasUnappliedConfChange())
             BecomePreCandidate();
     }
@@ -135,7 +139,10 @@ internal sealed class Roles
     {
         bool asksForVote = message.Type is MessageType.Vote or MessageType.PreVote;
         if (asksForVote && HasLease && !Election.IsTransfer(message))
+        {
+            Trace?.OnDecided(RaftDecision.IgnoredVoteRequest, message.From);
             return false; // The candidate lost contact, but the leader is alive (thesis §4.2.3).
+        }
 
         // Pre-vote requests and grants carry a term that may never start, so do not adopt it.
         bool isHypothetical = message.Type == MessageType.PreVote
@@ -263,9 +270,14 @@ internal sealed class Roles
         bool hasJustAsked = Role == RaftRole.PreCandidate && _askedElapsed <= CollisionTicks;
         bool mayAsk = Role == RaftRole.Follower && !HasLease && _state.Options is { PreVote: true, CheckQuorum: true };
         if (hasJustAsked && (order > 0 || (order == 0 && request.From.Value > Id.Value)))
+        {
+            Trace?.OnDecided(RaftDecision.YieldedToOtherCandidate, request.From);
             BecomeFollower(Term, NodeId.None);
+        }
         else if (order < 0 && mayAsk)
+        {
             _electionElapsed = Math.Max(_electionElapsed, _electionTimeout);
+        }
     }
 
     // A granted pre-vote carries the proposed term, so grants for an earlier term can be ignored.
@@ -293,6 +305,7 @@ internal sealed class Roles
             _leader.AbortTransfer(); // the transfer timed out
             if (_state.Options.CheckQuorum && !_leader.CheckQuorum())
             {
+                Trace?.OnDecided(RaftDecision.QuorumLost, NodeId.None);
                 BecomeFollower(Term, NodeId.None);
                 return;
             }
@@ -319,13 +332,13 @@ internal sealed class Roles
     {
         Reset(term);
         _state.Leader = leader;
-        _state.Role = RaftRole.Follower;
+        SetRole(RaftRole.Follower);
     }
 
     private void BecomePreCandidate()
     {
         // A pre-vote changes neither the term nor the vote.
-        _state.Role = RaftRole.PreCandidate;
+        SetRole(RaftRole.PreCandidate);
         _state.Leader = NodeId.None;
         _askedElapsed = 0;
         _election.Forget();
@@ -337,7 +350,7 @@ internal sealed class Roles
     {
         Reset(Term + 1);
         _state.Vote = Id; // counts once it is on disk: see OnPersisted
-        _state.Role = RaftRole.Candidate;
+        SetRole(RaftRole.Candidate);
         _election.AskVotes(isTransfer);
     }
 
@@ -346,8 +359,14 @@ internal sealed class Roles
         Invariant.Require(Role == RaftRole.Candidate);
         Reset(Term);
         _state.Leader = Id;
-        _state.Role = RaftRole.Leader;
+        SetRole(RaftRole.Leader);
         _leader.BeginLeading();
+    }
+
+    private void SetRole(RaftRole role)
+    {
+        _state.Role = role;
+        Trace?.OnRoleChanged(role, Term, _state.Log.LastId);
     }
 
     private void Reset(ulong term)

@@ -250,7 +250,10 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             ProgressInterval = configuration.Timing.WatchProgress,
             FragmentBytes = configuration.Limits.MessageBytesMax,
         };
-        var hub = new WatchHub(member.Store.Kv, member.Lanes.Watch, identity, limits, new Random());
+        var hub = new WatchHub(member.Store.Kv, member.Lanes.Watch, identity, limits, new Random())
+        {
+            Trace = WatchDebugLog.IfEnabled(log),
+        };
         member.Store.Kv.Changes = hub;
         return hub;
     }

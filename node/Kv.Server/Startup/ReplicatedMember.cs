@@ -46,7 +46,7 @@ internal sealed class ReplicatedMember : IDisposable
             member.Store,
             configuration.Storage.QuotaBytes ?? 0,
             new ApplyObserver(observation.Metrics, member.Store, timing.SlowApply, observation.Log));
-        var raft = new RaftNode(ToRaft(member.MemberId, timing), member.Log.State);
+        var raft = new RaftNode(ToRaft(member.MemberId, timing, observation), member.Log.State);
         var applier = new EntryApplier(
             member.Lanes.Apply,
             Inbox,
@@ -85,12 +85,13 @@ internal sealed class ReplicatedMember : IDisposable
         _lanes.Dispose();
     }
 
-    private static RaftOptions ToRaft(ulong memberId, TimingSettings timing) => new()
+    private static RaftOptions ToRaft(ulong memberId, TimingSettings timing, NodeDiagnostics observation) => new()
     {
         Id = new NodeId(memberId),
         Random = new Random(),
         ElectionTicks = timing.ElectionTicks,
         PreVote = timing.HasPreVote,
+        Trace = RaftDebugLog.IfEnabled(observation.Log),
     };
 
     private static ReplicaOptions ToReplica(NodeConfiguration configuration) => new(

@@ -36,6 +36,8 @@ internal sealed class WatchDispatcher
         _revision = revision;
     }
 
+    public IWatchTrace? Trace { get; set; }
+
     public bool HasWatchersToCatchUp => _catchUp.Count > 0;
 
     /// <summary>Returns the number of watchers removed since the last call. The hub stops queueing changes when none
@@ -103,6 +105,7 @@ internal sealed class WatchDispatcher
         foreach (Watcher refused in _delivery.Refused)
         {
             _live.Remove(refused);
+            Report(WatcherChange.StreamFull, refused);
             _counters.AddSlowWatchers(1);
         }
 
@@ -120,6 +123,7 @@ internal sealed class WatchDispatcher
         foreach (Watcher lost in _moved)
         {
             lost.State = WatcherState.Lost;
+            Report(WatcherChange.Compacted, lost);
             _lostInterest++;
             _counters.AddSlowWatchers(-1);
             _delivery.DeliverTo(lost.Stream, WatchNotice.Compacted(lost.Id, compactRevision));
@@ -135,6 +139,7 @@ internal sealed class WatchDispatcher
         {
             arrived.State = WatcherState.Live;
             _live.Add(arrived);
+            Report(WatcherChange.CaughtUp, arrived);
             _counters.AddSlowWatchers(-1);
         }
 
@@ -187,6 +192,7 @@ internal sealed class WatchDispatcher
         else
         {
             _catchUp.Add(watcher);
+            Report(WatcherChange.StartedInHistory, watcher);
             _counters.AddSlowWatchers(1);
         }
 
@@ -323,6 +329,7 @@ internal sealed class WatchDispatcher
                 if (watcher.State != WatcherState.Live || next > revision)
                     continue;
                 watcher.Next = next;
+                Report(WatcherChange.HubOverloaded, watcher);
                 _live.Remove(watcher);
                 _catchUp.Add(watcher);
                 _counters.AddSlowWatchers(1);
@@ -331,6 +338,9 @@ internal sealed class WatchDispatcher
 
         _revision = revision;
     }
+
+    private void Report(WatcherChange change, Watcher watcher) =>
+        Trace?.OnChanged(change, watcher.Stream.Number, watcher.Id, watcher.Next, _revision);
 
     private void KeepRefusedWaiting()
     {

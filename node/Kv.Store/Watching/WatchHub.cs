@@ -21,6 +21,7 @@ public sealed class WatchHub : IChangeSink
     private HubQueue _queue = new();
     private HubQueue _spare = new();
     private long _revision;
+    private long _lastStream;
     private int _interest;
     private bool _isScheduled;
 
@@ -39,11 +40,15 @@ public sealed class WatchHub : IChangeSink
 
     public WatchCounters Counters { get; }
 
+    /// <summary>Null unless debug logging is on.</summary>
+    public IWatchTrace? Trace { get => _desk.Trace; init => _desk.Trace = value; }
+
     /// <summary>Opens a stream; see <see cref="WatchStream"/> for when <paramref name="onReady"/> is called.</summary>
     public WatchStream OpenStream(Action onReady)
     {
         Counters.AddStreams(1);
-        return new WatchStream(this, _limits, _pending, _identity, onReady);
+        long number = Interlocked.Increment(ref _lastStream);
+        return new WatchStream(this, _limits, _pending, _identity, onReady) { Number = number };
     }
 
     public void Publish(long revision, ReadOnlySpan<Change> changes)

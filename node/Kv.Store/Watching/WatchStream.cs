@@ -25,6 +25,9 @@ public sealed class WatchStream
     /// <summary>Whether the gRPC service should stop reading requests until more responses have been sent.</summary>
     public bool IsSaturated => Volatile.Read(ref _requests) + Outbox.Notices >= _limits.RequestsMax;
 
+    /// <summary>Identifies the stream in the debug log.</summary>
+    internal long Number { get; init; }
+
     internal Outbox Outbox { get; }
 
     /// <summary>The stream's watchers and other state. Only the hub's thread accesses it.</summary>

@@ -25,7 +25,8 @@ public static class ReplayRun
             {
                 if (!line.ServerDied)
                 {
-                    await take(node, line);
+                    if (await Record.ExceptionAsync(() => take(node, line)) is { } failure)
+                        throw new InvalidOperationException($"Replaying failed at {line}\n{node.Output}", failure);
                     continue;
                 }
 
