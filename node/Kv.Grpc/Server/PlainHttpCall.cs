@@ -29,9 +29,6 @@ public sealed class PlainHttpCall
     /// <summary>The decoded path, with a leading slash.</summary>
     public string Path => _transport.Request.Path;
 
-    /// <summary>The raw query string, without the question mark.</summary>
-    public string QueryText => _transport.Request.QueryString.TrimStart('?');
-
     public string Protocol => _transport.Request.Protocol;
 
     public bool IsHttp2 => HttpProtocol.IsHttp2(Protocol);

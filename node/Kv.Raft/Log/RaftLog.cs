@@ -86,10 +86,6 @@ internal sealed class RaftLog
     /// <summary>A snapshot that has replaced the log but has not been handed out to be written yet.</summary>
     public Snapshot? UnwrittenSnapshot { get; private set; }
 
-    public bool HasUnwritten => Written < LastIndex || UnwrittenSnapshot is not null;
-
-    public bool HasToApply => HandedOut < Math.Min(Committed, Persisted);
-
     /// <summary>Whether a snapshot has replaced the log but has not been installed in the store yet.</summary>
     public bool IsRestoring => Applied < _compacted.Index;
 

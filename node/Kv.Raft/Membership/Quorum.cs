@@ -14,8 +14,6 @@ internal sealed class Quorum(Progress[] voters, Progress[] votersOutgoing)
     /// <summary>A membership change that would exceed this number of voters is rejected.</summary>
     public const int VotersMax = 64;
 
-    public int VoterCount => voters.Length;
-
     public bool IsJoint => votersOutgoing.Length > 0;
 
     /// <summary>Whether <paramref name="self"/> is the only voter.</summary>

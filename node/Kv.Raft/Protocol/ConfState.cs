@@ -18,9 +18,6 @@ public sealed record ConfState(
 
     public bool IsJoint => VotersOutgoing.Count > 0;
 
-    public static ConfState OfVoters(params IEnumerable<NodeId> voters) =>
-        Empty with { Voters = [.. voters.Order()] };
-
     // A record would compare the lists by reference.
     public bool Equals(ConfState? other) =>
         other is not null

@@ -55,31 +55,10 @@ public static class FlagTable
         return text.ToString();
     }
 
-    /// <summary>Renders the tables in docs/flags.md.</summary>
-    public static string ToMarkdown()
-    {
-        var text = new StringBuilder();
-        foreach (var group in All.GroupBy(flag => flag.Group))
-        {
-            text.Append("## ").Append(group.Key).Append("\n\n");
-            text.Append("| Flag | Default | Description | Status |\n|---|---|---|---|\n");
-            foreach (Flag flag in group)
-            {
-                string value = flag.Default.Length == 0 ? "" : $"`{flag.Default.Replace("|", "\\|")}`";
-                text.Append("| `--").Append(flag.Name).Append("` | ").Append(value).Append(" | ");
-                text.Append(flag.Description).Append(" | ").Append(Status(flag)).Append(" |\n");
-            }
-
-            text.Append('\n');
-        }
-
-        return text.ToString();
-    }
-
     private static string Remark(Flag flag) =>
         flag.State == FlagState.Implemented ? "" : $" ({Status(flag)})";
 
-    private static string Status(Flag flag) => flag.State switch
+    internal static string Status(Flag flag) => flag.State switch
     {
         FlagState.Implemented => "",
         FlagState.Ignored => $"no effect: {flag.Reason}",

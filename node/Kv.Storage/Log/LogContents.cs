@@ -18,8 +18,6 @@ public sealed record LogContents(
     LogTornTail? TornTail)
 {
     public ulong LastIndex => Entries.Count > 0 ? Entries[^1].Index : From.Index;
-
-    public ulong LastTerm => Entries.Count > 0 ? Entries[^1].Term : From.Term;
 }
 
 /// <summary>An overview of a WAL, used to choose the snapshot from which to read it.</summary>

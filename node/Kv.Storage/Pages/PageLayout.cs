@@ -18,7 +18,6 @@ namespace Kv.Storage.Pages;
 /// </code></summary>
 internal static class PageLayout
 {
-    public const int IdOffset = 0;
     public const int FlagsOffset = 8;
     public const int CountOffset = 10;
     public const int OverflowOffset = 12;

@@ -32,27 +32,6 @@ public static class SnapDirectory
         observer?.OnSaved();
     }
 
-    /// <summary>Loads the newest valid file that matches one of the WAL snapshots in <paramref name="wanted"/>, or
-    /// returns null. Newer files that are damaged are renamed to <c>.broken</c> and reported.</summary>
-    public static SnapFile? LoadNewest(
-        IDisk disk, string directory, IReadOnlyList<LogSnapshot> wanted, Action<string, string> onBroken)
-    {
-        foreach (string name in Names(disk, directory).Reverse())
-        {
-            if (!wanted.Any(snapshot => Name(snapshot.Term, snapshot.Index) == name))
-                continue;
-
-            SnapFile? snap = Load(disk, Path.Combine(directory, name), out string fault);
-            if (snap is not null)
-                return snap;
-            string path = Path.Combine(directory, name);
-            disk.Rename(path, path + ".broken");
-            onBroken(path, fault);
-        }
-
-        return null;
-    }
-
     /// <summary>The path of the file for a WAL snapshot. The file may not exist.</summary>
     public static string PathOf(string directory, in LogSnapshot snapshot) =>
         Path.Combine(directory, Name(snapshot.Term, snapshot.Index));

@@ -179,9 +179,6 @@ public sealed class Backend : IBucketReader, IDisposable
         done(step);
     });
 
-    /// <summary>Verifies every page and then calls <paramref name="done"/>, both on the commit thread.</summary>
-    public void VerifyFile(Action<VerifyReport> done) => _options.CommitLane.Post(() => done(File.Pages.Verify()));
-
     /// <summary>Closes the file without committing pending changes. All reads must have finished.</summary>
     public void Dispose()
     {

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using Kv.Server.Configuration;
 
 namespace Kv.Node.Tests.Configuration;
@@ -26,7 +27,7 @@ public sealed class FlagTableTests
         int end = text.IndexOf(End, StringComparison.Ordinal);
         Assert.InRange(begin, Begin.Length, end);
 
-        string expected = $"{text[..begin]}\n{FlagTable.ToMarkdown()}{text[end..]}";
+        string expected = $"{text[..begin]}\n{ToMarkdown()}{text[end..]}";
         if (Environment.GetEnvironmentVariable("KV_REWRITE") == "1")
             File.WriteAllText(path, expected);
         else
@@ -58,6 +59,27 @@ public sealed class FlagTableTests
         Assert.All(
             FlagTable.All,
             flag => Assert.Equal(flag.State != FlagState.Removed, usage.Contains($"  --{flag.Name} '")));
+    }
+
+    /// <summary>Renders the tables in docs/flags.md.</summary>
+    private static string ToMarkdown()
+    {
+        var text = new StringBuilder();
+        foreach (var group in FlagTable.All.GroupBy(flag => flag.Group))
+        {
+            text.Append("## ").Append(group.Key).Append("\n\n");
+            text.Append("| Flag | Default | Description | Status |\n|---|---|---|---|\n");
+            foreach (Flag flag in group)
+            {
+                string value = flag.Default.Length == 0 ? "" : $"`{flag.Default.Replace("|", "\\|")}`";
+                text.Append("| `--").Append(flag.Name).Append("` | ").Append(value).Append(" | ");
+                text.Append(flag.Description).Append(" | ").Append(FlagTable.Status(flag)).Append(" |\n");
+            }
+
+            text.Append('\n');
+        }
+
+        return text.ToString();
     }
 
     private static string SourceFolder([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;

@@ -183,10 +183,7 @@ public sealed class BackendTests
 
         Assert.Equal(CompactionProgress.Done, progress);
         Assert.InRange(world.Backend.FileBytes, 1, before / 4);
-        bool isSound = false;
-        world.Backend.VerifyFile(report => isSound = report.Faults.Count == 0);
-        world.CommitLane.RunOne();
-        Assert.True(isSound);
+        Assert.Empty(world.Backend.File.Pages.Verify().Faults);
     }
 
     private static void Check(Backend backend, SortedDictionary<string, string> model, string key)

@@ -78,7 +78,8 @@ public sealed class SecuredPortTests
         new Random(1).NextBytes(payload);
         for (int round = 0; round < 5; round++)
         {
-            HttpRequestMessage request = Grpc.Wire.Request(server.Notes, NotesServer.RawPath, Grpc.Wire.Frame([1, .. payload]));
+            HttpRequestMessage request =
+            Grpc.Wire.Request(server.Notes, NotesServer.RawPath, Grpc.Wire.Frame([1, .. payload]));
             using HttpResponseMessage response = await http.SendAsync(request);
             byte[] answer = await response.Content.ReadAsByteArrayAsync();
             Assert.Equal(payload, answer[^payload.Length..]);

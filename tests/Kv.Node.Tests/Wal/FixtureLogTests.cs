@@ -144,7 +144,7 @@ public sealed class FixtureLogTests
         LogContents opened = LogWriter.Open(Disk, wal, default, new LogOptions(), out LogWriter writer);
         Assert.Equal(lastIndex, opened.LastIndex);
         Assert.True(File.Exists(opened.TornTail!.Backup));
-        writer.AppendEntry(0, opened.LastTerm, lastIndex + 1, "and on"u8);
+        writer.AppendEntry(0, opened.LastTerm(), lastIndex + 1, "and on"u8);
         writer.Close();
 
         LogContents repaired = LogReader.Read(Disk, wal, default);

@@ -54,7 +54,7 @@ public sealed class LogWriterTests : IDisposable
         Assert.Equal(new LogState(2, 7, 2), contents.State);
         Assert.Equal([(1, 1UL, 1UL, 6), (0, 2UL, 2UL, 0), (0, 2UL, 3UL, 3000)], Shapes(contents));
         Assert.Equal("member"u8, contents.Entries[0].Data.Span);
-        Assert.Equal((3UL, 2UL), (contents.LastIndex, contents.LastTerm));
+        Assert.Equal((3UL, 2UL), (contents.LastIndex, contents.LastTerm()));
         Assert.Null(contents.TornTail);
     }
 

@@ -35,39 +35,34 @@ public sealed class SnapFileTests : IDisposable
         }
 
         IReadOnlyList<LogSnapshot> inLog = LogReader.Summarize(Disk, Path.Combine(member, "wal")).Snapshots;
-        SnapFile newest = SnapDirectory.LoadNewest(Disk, directory, inLog, (_, _) => { })!;
+        SnapFile newest = SnapDirectory.Load(Disk, SnapDirectory.PathOf(directory, inLog[^1]), out _)!;
         Assert.Equal(inLog[^1].Index, newest.Index);
     }
 
     [Fact]
-    public void A_damaged_file_is_put_aside_and_the_next_older_taken()
+    public void A_damaged_file_is_reported()
     {
         using TempDirectory unpacked = Fixture.Unpack("3.5.30-damaged-snap-flip-newest");
         string directory = unpacked["m1.etcd/member/snap"];
-        LogSnapshot[] all = [new(Index: 0x99, Term: 2, null), new(Index: 0xcc, Term: 2, null)];
-        var broken = new List<string>();
+        string path = SnapDirectory.PathOf(directory, new LogSnapshot(Index: 0xcc, Term: 2, null));
 
-        SnapFile snap = SnapDirectory.LoadNewest(Disk, directory, all, (path, fault) => broken.Add(path + fault))!;
-
-        Assert.Equal(0x99UL, snap.Index);
-        Assert.Contains("checksum mismatch", Assert.Single(broken), StringComparison.Ordinal);
-        Assert.Single(Directory.GetFiles(directory, "*.snap.broken"));
+        Assert.Null(SnapDirectory.Load(Disk, path, out string fault));
+        Assert.Contains("checksum mismatch", fault, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Only_snapshots_that_the_log_knows_are_taken()
+    public void Saved_files_are_read_back_and_the_oldest_are_purged()
     {
         foreach (ulong index in (ulong[])[10, 20, 30])
             SnapDirectory.Save(Disk, _temp.Path, new SnapFile(index, Term: 2, Members, "{}"u8.ToArray()));
         File.WriteAllText(_temp["0000000000000002-0000000000000040.snap.db"], "");
 
-        SnapFile? found = SnapDirectory.LoadNewest(
-            Disk, _temp.Path, [new LogSnapshot(10, 2, null), new LogSnapshot(20, 2, null)], (_, _) => { });
+        SnapFile? found = SnapDirectory.Load(
+            Disk, SnapDirectory.PathOf(_temp.Path, new LogSnapshot(20, 2, null)), out _);
         Assert.Equal(20UL, found!.Index);
         Assert.Equal(Members, found.Members);
         Assert.Equal("{}"u8, found.Document.Span);
 
-        Assert.Null(SnapDirectory.LoadNewest(Disk, _temp.Path, [new LogSnapshot(30, 3, null)], (_, _) => { }));
         Assert.Equal(1, SnapDirectory.Purge(Disk, _temp.Path, keep: 2));
         Assert.Equal(
             ["0000000000000002-0000000000000014.snap", "0000000000000002-000000000000001e.snap"],
@@ -101,8 +96,8 @@ public sealed class SnapFileTests : IDisposable
             () => SnapDirectory.Save(disk, "/snap", new SnapFile(2, 2, Members, new byte[3000])));
         disk.Crash();
 
-        SnapFile? found = SnapDirectory.LoadNewest(
-            disk, "/snap", [new LogSnapshot(1, 2, null), new LogSnapshot(2, 2, null)], (path, _) => Assert.Fail(path));
-        Assert.InRange(found!.Index, 1UL, 2UL);
+        IReadOnlyList<string> names = SnapDirectory.Names(disk, "/snap");
+        Assert.InRange(names.Count, 1, 2);
+        Assert.All(names, name => Assert.NotNull(SnapDirectory.Load(disk, "/snap/" + name, out _)));
     }
 }

@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Regenerates every committed file that is derived from the source: lock files, docs/flags.md, the CRDs, docs/api.md,
+# the expected Kubernetes objects, and the generated files of the charts. Review the result with git diff.
+#
+#   tests/tools/regenerate.sh
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+
+rewrite() { # PROJECT CLASS
+    KV_REWRITE=1 dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor -reporter quiet -class "*.$2"
+}
+
+build() { dotnet build "$1" -c Release -v q --nologo -p:RunAnalyzers=false; }
+
+build KvOperator.sln
+rewrite Kv.Node.Tests FlagTableTests
+for class in CrdTests ApiReferenceTests GoldenTests; do
+    rewrite Kv.Operator.Tests "$class"
+done
+command -v helm > /dev/null || PATH=$(bash tests/tools/get-kubectl.sh):$PATH
+bash charts/generate.sh
+build tests/Kv.Operator.Tests # the sandbox and the tests use copies of the CRDs
+git status --short
