@@ -95,7 +95,7 @@ internal sealed class FailureInterceptor : Interceptor
         (StatusCode.Cancelled, _) when status.Detail.StartsWith("Bad gRPC response.", StringComparison.Ordinal) =>
             new(StatusCode.Unknown, status.Detail),
         (StatusCode.Internal, ObjectDisposedException cause) =>
-            new(StatusCode.Cancelled, "the channel is closed", cause),
+            new(StatusCode.Cancelled, "the call or its channel is closed", cause),
         (StatusCode.Internal or StatusCode.Unavailable, (IOException or HttpRequestException) and var cause) =>
             new(IsProtocolError(cause) ? status.StatusCode : StatusCode.Unavailable, Describe(cause), cause),
         _ => status,
@@ -115,7 +115,7 @@ internal sealed class FailureInterceptor : Interceptor
         public T Current => inner.Current;
 
         public Task<bool> MoveNext(CancellationToken cancellationToken) =>
-            TranslateAsync(inner.MoveNext(cancellationToken));
+            TranslateAsync(Start(() => inner.MoveNext(cancellationToken)));
     }
 
     private sealed class Writer<T>(IClientStreamWriter<T> inner) : IClientStreamWriter<T>
@@ -140,6 +140,6 @@ internal sealed class FailureInterceptor : Interceptor
             }
         }
 
-        public Task CompleteAsync() => inner.CompleteAsync();
+        public Task CompleteAsync() => Start(inner.CompleteAsync);
     }
 }

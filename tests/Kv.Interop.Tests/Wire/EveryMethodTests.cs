@@ -39,7 +39,7 @@ public sealed class EveryMethodTests
         "KV/DeleteRange 'key': 'YQ=='", "KV/Compact 'revision': 2",
         "Watch/Watch 'create_request': { 'key': 'YQ==' }",
         "Maintenance/Alarm", "Maintenance/Status", "Maintenance/Defragment", "Maintenance/Hash", "Maintenance/HashKV",
-        "Maintenance/Snapshot", "Maintenance/Downgrade 'action': 'VALIDATE', 'version': '3.6'",
+        "Maintenance/Snapshot", "Maintenance/Downgrade 'action': 'VALIDATE', 'version': '3.4'",
         "Cluster/MemberList", "Health/Check", "Health/List", "Health/Watch",
         "Auth/RoleAdd 'name': 'r'", "Auth/RoleGet 'role': 'r'", "Auth/RoleList",
         "Auth/RoleGrantPermission 'name': 'r', 'perm': { 'key': 'YQ==' }",

@@ -57,6 +57,7 @@ public sealed class CancellationTests : IAsyncLifetime
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => waiting);
         Assert.Equal(StatusCode.Cancelled, thrown.StatusCode);
         Assert.Equal(StatusCode.Cancelled, call.GetStatus().StatusCode);
+        await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext());
         await EndsAsync("Talk", StatusCode.Cancelled);
     }
 
