@@ -7,10 +7,11 @@ using Grpc.Health.V1;
 using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Monitoring;
 using Kv.Interop.Tests.Processes;
+using Kv.Interop.Tests.Wire;
 using Kv.Testing;
 using V3electionpb;
 
-namespace Kv.Interop.Tests.Wire;
+namespace Kv.Interop.Tests.Methods;
 
 /// <summary>Calls every method of the API over the network: successfully, with a malformed message, and with an
 /// invalid token.</summary>
@@ -97,7 +98,7 @@ public sealed class EveryMethodTests
         }
 
         Transcript.Check("every-method.txt", command => string.Join(
-            '\n', command.Verb == "errors" ? errors : responses.Keys.Order(StringComparer.Ordinal)));
+            '\n', command.Verb == "errors" ? errors : [.. responses.Keys.Order(StringComparer.Ordinal)]));
     }
 
     [Fact]
