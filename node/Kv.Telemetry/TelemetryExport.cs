@@ -14,7 +14,7 @@ public sealed class TelemetryExport : IDisposable
     private const string RuntimeMeter = "System.Runtime";
 
     // The time limit for the final export, which must not hold up shutdown.
-    private static readonly TimeSpan FlushMax = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan FlushMax = TimeSpan.FromSeconds(2);
 
     private readonly TracerProvider? _traces;
     private readonly MeterProvider? _metrics;
@@ -28,14 +28,12 @@ public sealed class TelemetryExport : IDisposable
         TelemetrySettings settings, string source, string meter, TimeProvider clock, Action<string, long> onLost)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        ResourceBuilder resource = ResourceBuilder.CreateEmpty().AddTelemetrySdk().AddAttributes(
-            settings.Resource.Select(pair => new KeyValuePair<string, object>(pair.Key, pair.Value)));
-        TracerProvider? traces = settings.Traces is { } tracing
-            ? StartTraces(tracing, resource, source, new ExportLosses("spans", clock, onLost))
-            : null;
-        MeterProvider? metrics = settings.Metrics is { } metering
-            ? StartMetrics(metering, resource, meter, new ExportLosses("metric exports", clock, onLost))
-            : null;
+        TracerProvider? traces = settings.Traces is null
+            ? null
+            : Configure(Sdk.CreateTracerProviderBuilder(), settings, source, clock, onLost).Build();
+        MeterProvider? metrics = settings.Metrics is null
+            ? null
+            : Configure(Sdk.CreateMeterProviderBuilder(), settings, meter, clock, onLost).Build();
         return new TelemetryExport(traces, metrics);
     }
 
@@ -49,30 +47,41 @@ public sealed class TelemetryExport : IDisposable
             end.Join((int)Math.Max(0, deadline - Environment.TickCount64));
     }
 
-    private static TracerProvider StartTraces(
-        TraceSettings settings, ResourceBuilder resource, string source, ExportLosses losses)
+    /// <summary>Sets up the export of traces, which must be enabled in the settings.</summary>
+    public static TracerProviderBuilder Configure(
+        TracerProviderBuilder builder,
+        TelemetrySettings settings,
+        string source,
+        TimeProvider clock,
+        Action<string, long> onLost)
     {
-        var exporter = new SpanExporter(ToOptions(settings.Target), losses);
-        return Sdk.CreateTracerProviderBuilder()
-            .SetResourceBuilder(resource)
-            .SetSampler(ToSampler(settings.Sampling))
+        TraceSettings traces = settings.Traces!;
+        var losses = new ExportLosses("spans", clock, onLost);
+        return builder
+            .SetResourceBuilder(ResourceOf(settings))
+            .SetSampler(ToSampler(traces.Sampling))
             .AddSource(source)
-            .AddProcessor(new SpanQueue(exporter, settings.Queue, losses))
-            .Build()!;
+            .AddProcessor(new SpanQueue(new SpanExporter(ToOptions(traces.Target), losses), traces.Queue, losses));
     }
 
-    private static MeterProvider StartMetrics(
-        MetricSettings settings, ResourceBuilder resource, string meter, ExportLosses losses)
+    /// <summary>Sets up the export of metrics, which must be enabled in the settings.</summary>
+    public static MeterProviderBuilder Configure(
+        MeterProviderBuilder builder,
+        TelemetrySettings settings,
+        string meter,
+        TimeProvider clock,
+        Action<string, long> onLost)
     {
-        var exporter = new MetricExporter(ToOptions(settings.Target), losses);
+        MetricSettings metrics = settings.Metrics!;
+        var exporter = new MetricExporter(ToOptions(metrics.Target), new ExportLosses("metric exports", clock, onLost));
         var reader = new PeriodicExportingMetricReader(
-            exporter, (int)settings.Interval.TotalMilliseconds, (int)settings.Timeout.TotalMilliseconds);
-        return Sdk.CreateMeterProviderBuilder()
-            .SetResourceBuilder(resource)
-            .AddMeter(meter, RuntimeMeter)
-            .AddReader(reader)
-            .Build()!;
+            exporter, (int)metrics.Interval.TotalMilliseconds, (int)metrics.Timeout.TotalMilliseconds);
+        return builder.SetResourceBuilder(ResourceOf(settings)).AddMeter(meter, RuntimeMeter).AddReader(reader);
     }
+
+    private static ResourceBuilder ResourceOf(TelemetrySettings settings) =>
+        ResourceBuilder.CreateEmpty().AddTelemetrySdk().AddAttributes(
+            settings.Resource.Select(pair => new KeyValuePair<string, object>(pair.Key, pair.Value)));
 
     private static Sampler ToSampler(SamplingRule rule)
     {

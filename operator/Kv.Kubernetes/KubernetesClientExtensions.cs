@@ -1,6 +1,6 @@
 using System.Net;
+using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes;
 
@@ -18,7 +18,7 @@ public static class KubernetesClientExtensions
         this IKubernetesClient client,
         ListOptions options,
         CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         var all = await client.ListPageAsync<TEntity>(options with { Limit = PageSize }, cancellationToken);
         for (string? next = all.Metadata.ContinueProperty; !string.IsNullOrEmpty(next);)
@@ -50,7 +50,7 @@ public static class KubernetesClientExtensions
         string? @namespace = null,
         string? labelSelector = null,
         CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         var options = new ListOptions { Namespace = @namespace, LabelSelector = labelSelector };
         return (await client.ListAllAsync<TEntity>(options, cancellationToken)).Items;
@@ -62,7 +62,7 @@ public static class KubernetesClientExtensions
         string? resourceVersion = null,
         string? labelSelector = null,
         CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         var options = new WatchOptions
         {
@@ -77,44 +77,33 @@ public static class KubernetesClientExtensions
         this IKubernetesClient client,
         TEntity entity,
         CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         client.CreateAsync(entity, WriteOptions.Default, cancellationToken);
 
-    public static Task<TEntity> UpdateAsync<TEntity>(
-        this IKubernetesClient client,
-        TEntity entity,
-        CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
-        client.UpdateAsync(entity, WriteOptions.Default, cancellationToken);
+    /// <summary>Writes the difference between an object and its changed copy. Unlike a PUT, this keeps the fields
+    /// that the model does not know. It fails with a conflict if the object has changed since it was read.</summary>
+    public static Task<TEntity> PatchAsync<TEntity>(
+        this IKubernetesClient client, TEntity read, TEntity changed, CancellationToken cancellationToken = default)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
+        client.PatchAsync(read, MergePatches.Between(read, changed), cancellationToken);
 
-    /// <summary>Replaces only the object's status.</summary>
-    public static Task<TEntity> UpdateStatusAsync<TEntity>(
-        this IKubernetesClient client,
-        TEntity entity,
-        CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
-        client.UpdateAsync(entity, new WriteOptions { Subresource = "status" }, cancellationToken);
-
-    /// <summary>Creates the object, or replaces an existing one with the same name.</summary>
-    public static async Task<TEntity> SaveAsync<TEntity>(
-        this IKubernetesClient client,
-        TEntity entity,
-        CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
-    {
-        var there = await client.GetAsync<TEntity>(entity.Name(), entity.Namespace(), cancellationToken);
-        if (there is null)
-            return await client.CreateAsync(entity, cancellationToken);
-        entity.Metadata.ResourceVersion = there.ResourceVersion();
-        return await client.UpdateAsync(entity, cancellationToken);
-    }
+    /// <summary>Writes the difference in the status, if the object has not changed since it was read.</summary>
+    public static Task<TEntity> PatchStatusAsync<TEntity>(
+        this IKubernetesClient client, TEntity read, TEntity changed, CancellationToken cancellationToken = default)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
+        client.PatchAsync<TEntity>(
+            read.Name(),
+            read.Namespace(),
+            MergePatches.Between(read, changed),
+            new WriteOptions { Subresource = "status" },
+            cancellationToken);
 
     public static Task<TEntity> PatchAsync<TEntity>(
         this IKubernetesClient client,
         TEntity entity,
         V1Patch patch,
         CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         client.PatchAsync<TEntity>(
             entity.Name(), entity.Namespace(), patch, WriteOptions.Default, cancellationToken);
 
@@ -125,31 +114,11 @@ public static class KubernetesClientExtensions
         TEntity entity,
         string fieldManager,
         CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
-        client.ApplyAsync(entity, new WriteOptions { FieldManager = fieldManager, Force = true }, cancellationToken);
-
-    /// <summary>Server-side apply of the status.</summary>
-    public static Task<TEntity> ApplyStatusAsync<TEntity>(
-        this IKubernetesClient client,
-        TEntity entity,
-        string fieldManager,
-        CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        var options = new WriteOptions { FieldManager = fieldManager, Force = true, Subresource = "status" };
-        return client.ApplyAsync(entity, options, cancellationToken);
-    }
-
-    public static Task<TEntity> ApplyAsync<TEntity>(
-        this IKubernetesClient client,
-        TEntity entity,
-        WriteOptions options,
-        CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
-    {
-        // Spec and status are applied separately, so that each apply owns only its own part.
+        var options = new WriteOptions { FieldManager = fieldManager, Force = true };
         var fields = KubernetesJson.SerializeToNode(entity).AsObject();
-        fields.Remove(options.Subresource == "status" ? "spec" : "status");
+        fields.Remove("status");
         fields["metadata"]?.AsObject().Remove("managedFields"); // the server refuses them here
         var patch = new V1Patch(fields, V1Patch.PatchType.ApplyPatch);
         return client.PatchAsync<TEntity>(entity.Name(), entity.Namespace(), patch, options, cancellationToken);
@@ -160,7 +129,7 @@ public static class KubernetesClientExtensions
         string name,
         string? @namespace = null,
         CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         client.DeleteAsync<TEntity>(name, @namespace, new V1DeleteOptions(), cancellationToken);
 
     /// <summary>Deletes the object only if its UID matches, so a newer object with the same name is not deleted.
@@ -169,7 +138,7 @@ public static class KubernetesClientExtensions
         this IKubernetesClient client,
         TEntity entity,
         CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         client.DeleteAsync(entity, propagationPolicy: null, cancellationToken);
 
     /// <summary>Deletes the object if its UID matches, with a propagation policy for its dependents: <c>Background</c>,
@@ -179,7 +148,7 @@ public static class KubernetesClientExtensions
         TEntity entity,
         string? propagationPolicy,
         CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         var options = new V1DeleteOptions
         {
@@ -189,7 +158,7 @@ public static class KubernetesClientExtensions
         return client.DeleteAsync<TEntity>(entity.Name(), entity.Namespace(), options, cancellationToken);
     }
 
-    /// <summary>Reads, modifies and writes an object, retrying on conflict.</summary>
+    /// <summary>Reads, modifies and patches an object, retrying on conflict.</summary>
     /// <param name="change">Returns false if there is nothing to change.</param>
     /// <returns>The current object; null if it does not exist.</returns>
     /// <exception cref="KubernetesException">Five attempts conflicted, or the change was rejected.</exception>
@@ -199,16 +168,19 @@ public static class KubernetesClientExtensions
         string? @namespace,
         Func<TEntity, bool> change,
         CancellationToken cancellationToken = default)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         for (int attempt = 1; ; attempt++)
         {
             var entity = await client.GetAsync<TEntity>(name, @namespace, cancellationToken);
-            if (entity is null || !change(entity))
+            if (entity is null)
+                return null;
+            var changed = KubernetesJson.Clone(entity);
+            if (!change(changed))
                 return entity;
             try
             {
-                return await client.UpdateAsync(entity, cancellationToken);
+                return await client.PatchAsync(entity, changed, cancellationToken);
             }
             catch (KubernetesException conflict) when (conflict.IsConflict && attempt < ModifyTriesMax)
             {

@@ -1,5 +1,5 @@
 using System.Net;
-using Kv.Kubernetes.Models;
+using k8s.Models;
 
 namespace Kv.Kubernetes;
 

@@ -1,4 +1,4 @@
-using Kv.Kubernetes.Models;
+using k8s.Models;
 
 namespace Kv.Kubernetes;
 

@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes;
 
-/// <summary>Options of a create, update or patch request.</summary>
+/// <summary>Options of a create or patch request.</summary>
 public sealed record WriteOptions
 {
     public static WriteOptions Default { get; } = new();
@@ -18,6 +18,6 @@ public sealed record WriteOptions
     /// <summary>How the server treats unknown fields: "Strict", "Warn" or "Ignore".</summary>
     public string? FieldValidation { get; init; }
 
-    /// <summary>"status", "scale", "eviction"; null for the object itself.</summary>
+    /// <summary>"status", or null for the object itself.</summary>
     public string? Subresource { get; init; }
 }

@@ -6,6 +6,9 @@ using Kv.Operator.Api;
 using Kv.Operator.Hosting;
 using Kv.Operator.Snapshots;
 using Kv.Telemetry;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Operator;
@@ -84,24 +87,22 @@ internal static class Program
             return ExitRefused;
         }
 
-        using ILoggerFactory loggers = LoggerFactory.Create(builder => _ = options.LogsJson
-            ? builder.AddJsonConsole(console => console.UseUtcTimestamp = true)
-            : builder.AddSimpleConsole(console => console.SingleLine = true));
-        using var stopping = new CancellationTokenSource();
-        using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Stop(signal, stopping));
-        using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => Stop(signal, stopping));
+        await using WebApplication app = OperatorHost.Build(options, telemetry);
         try
         {
-            KubernetesClientConfiguration configuration = options.KubeConfig.Length == 0
-                ? KubernetesClientConfiguration.BuildDefaultConfig()
-                : KubernetesClientConfiguration.BuildConfigFromConfigFile(options.KubeConfig);
-            await new OperatorProcess(options, configuration, loggers) { Telemetry = telemetry }
-                .RunAsync(stopping.Token);
+            app.UseOperatorEndpoints();
+            await app.StartAsync();
+            await app.WaitForShutdownAsync();
+
+            // The host stops if a background service fails, but does not rethrow its exception.
+            if (app.Services.GetRequiredService<OperatorService>().ExecuteTask is { IsCanceled: false } work)
+                await work;
             return 0;
         }
         catch (Exception failure)
         {
-            Hosting.Log.Failed(loggers.CreateLogger("Kv.Operator"), failure.Message);
+            var logger = app.Services.GetRequiredService<ILogger>();
+            Hosting.Log.Failed(logger, failure.Message);
             return ExitFailed;
         }
     }
@@ -114,11 +115,5 @@ internal static class Program
         var settings = new OtelVariables(Environment.GetEnvironmentVariable, found).Read(identity);
         faults = found;
         return settings;
-    }
-
-    private static void Stop(PosixSignalContext signal, CancellationTokenSource stopping)
-    {
-        signal.Cancel = true; // shut down gracefully instead
-        stopping.Cancel();
     }
 }

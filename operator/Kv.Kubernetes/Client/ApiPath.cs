@@ -1,3 +1,5 @@
+using Kv.Kubernetes.Entities;
+
 namespace Kv.Kubernetes.Client;
 
 /// <summary>Builds API paths, relative to the server's URL.</summary>

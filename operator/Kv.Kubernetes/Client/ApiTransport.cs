@@ -183,7 +183,7 @@ internal sealed class ApiTransport(
             return TimeSpan.Zero;
 
         bool isBusy = code is HttpStatusCode.TooManyRequests || (int)code >= 500;
-        return isBusy && outcome.RetryAfter <= BusyPauseMax && attempt < BusyTriesMax && request.RetriesWhenBusy
+        return isBusy && outcome.RetryAfter <= BusyPauseMax && attempt < BusyTriesMax
             ? outcome.RetryAfter
             : null;
     }

@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Client;
 

@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Reflection;
-using Kv.Kubernetes.Models;
+using k8s.Models;
 
 namespace Kv.Kubernetes.Crds;
 
@@ -8,14 +8,15 @@ namespace Kv.Kubernetes.Crds;
 public static class CrdGenerator
 {
     public static V1CustomResourceDefinition Of<TEntity>()
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>, new() => Of(typeof(TEntity));
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>, new() => Of(typeof(TEntity));
 
     public static V1CustomResourceDefinition Of(Type type)
     {
         KubernetesEntityAttribute entity = type.GetCustomAttribute<KubernetesEntityAttribute>()
             ?? throw new ArgumentException($"{type.Name} has no KubernetesEntity attribute.", nameof(type));
-        var crd = new V1CustomResourceDefinition
+        return new V1CustomResourceDefinition
         {
+            Metadata = new V1ObjectMeta { Name = $"{entity.PluralName}.{entity.Group}" },
             Spec = new V1CustomResourceDefinitionSpec
             {
                 Group = entity.Group,
@@ -24,8 +25,6 @@ public static class CrdGenerator
                 Versions = [Version(type, entity)],
             },
         };
-        crd.Metadata.Name = $"{entity.PluralName}.{entity.Group}";
-        return crd;
     }
 
     private static V1CustomResourceDefinitionNames Names(Type type, KubernetesEntityAttribute entity) => new()
@@ -61,7 +60,7 @@ public static class CrdGenerator
         ],
         Subresources = new V1CustomResourceSubresources
         {
-            Status = new V1CustomResourceSubresourceStatus(),
+            Status = new object(),
             Scale = type.GetCustomAttribute<ScaleSubresourceAttribute>() is { } scale
                 ? new V1CustomResourceSubresourceScale
                 {

@@ -3,8 +3,8 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Crds;
 
@@ -49,7 +49,7 @@ public static class CrdSchema
             return new V1JSONSchemaProps
             {
                 Type = "string",
-                EnumProperty = [.. Enum.GetNames(type).Select(name => (JsonNode)JsonValue.Create(name)!)],
+                EnumProperty = [.. Enum.GetNames(type)],
             };
         }
 
@@ -116,14 +116,15 @@ public static class CrdSchema
             schema.MaxProperties = schema.Type == "object" ? items.Maximum : null;
         }
 
+        var element = (V1JSONSchemaProps)schema.Items;
         if (property.GetCustomAttribute<ItemPatternAttribute>() is { } item)
-            (schema.Items!.Pattern, schema.Items.MaxLength) = (item.Pattern, item.LengthMaximum);
+            (element.Pattern, element.MaxLength) = (item.Pattern, item.LengthMaximum);
 
         if (property.GetCustomAttribute<XListMapKeysAttribute>() is { } keys)
         {
             schema.XKubernetesListType = "map";
             schema.XKubernetesListMapKeys = [.. keys.Keys];
-            schema.Items!.Required = [.. (schema.Items.Required ?? []).Union(keys.Keys).Order(StringComparer.Ordinal)];
+            element.Required = [.. (element.Required ?? []).Union(keys.Keys).Order(StringComparer.Ordinal)];
         }
 
         // The schema's default comes from the property initializer, so each default is defined once.

@@ -1,7 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Threading.Channels;
-using Kv.Kubernetes.Models;
+using k8s.Models;
+using Kv.Kubernetes.Entities;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.Events;
@@ -44,7 +45,7 @@ public sealed class EventRecorder : IAsyncDisposable
     /// <param name="message">The description; truncated to 1 kB.</param>
     /// <param name="action">The action taken, in one word; defaults to the reason.</param>
     public void Publish(
-        IKubernetesObject<V1ObjectMeta> entity,
+        k8s.IKubernetesObject<V1ObjectMeta> entity,
         string reason,
         string message,
         EventType type = EventType.Normal,

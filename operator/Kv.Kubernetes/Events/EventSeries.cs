@@ -1,6 +1,7 @@
 using System.Globalization;
+using k8s.Models;
 using Kv.Kubernetes.Client;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Json;
 
 namespace Kv.Kubernetes.Events;
 
@@ -45,7 +46,7 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
         var last = new Eventsv1EventSeries { Count = series.Count, LastObservedTime = at };
         try
         {
-            await client.PatchAsync(series.Written, V1Patch.Merge(new { series = last }), cancelled);
+            await client.PatchAsync(series.Written, MergePatches.Of(new { series = last }), cancelled);
             return true;
         }
         catch (KubernetesException gone) when (gone.IsNotFound)
@@ -56,7 +57,7 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
 
     private Eventsv1Event NewEvent(RecordedEvent told) => new()
     {
-        Metadata =
+        Metadata = new()
         {
             // As in client-go, the object name plus a timestamp makes the event name unique.
             Name = $"{told.Regarding.Name}.{told.At.Ticks.ToString("x", CultureInfo.InvariantCulture)}",

@@ -1,15 +1,15 @@
+using k8s.Models;
 using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.LeaderElection;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Kv.Kubernetes.Reconciliation;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.Hosting;
 
-/// <summary>Hosts controllers. Starts the HTTP server, then the informers, and then the workers once the caches are
+/// <summary>Hosts controllers. Starts the informers, and then the workers once the caches are
 /// synced and this process is the leader. Stops them in reverse order. Informers with the same options are shared. If
 /// leadership is lost, <see cref="RunAsync"/> throws and the process exits.</summary>
 public sealed class OperatorRuntime
@@ -23,7 +23,6 @@ public sealed class OperatorRuntime
     private readonly Dictionary<(Type, string), object> _informers = [];
     private readonly List<RunningInformer> _running = [];
     private readonly List<IController> _controllers = [];
-    private readonly Dictionary<string, RequestDelegate> _pages = [];
     private readonly TaskCompletionSource _working = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public OperatorRuntime(
@@ -57,7 +56,7 @@ public sealed class OperatorRuntime
     /// <summary>Returns the shared informer for this kind and these options. Call only before the runtime starts.
     /// </summary>
     public Informer<TEntity> GetInformer<TEntity>(InformerOptions options)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         string wanted = string.Join(
             '|', [.. options.Namespaces, options.LabelSelector, options.FieldSelector, $"{options.MetadataOnly}"]);
@@ -72,15 +71,12 @@ public sealed class OperatorRuntime
         return informer;
     }
 
-    /// <summary>Adds an HTTP page on the metrics address. Call only before the runtime starts.</summary>
-    public void AddPage(string path, RequestDelegate page) => _pages.Add(path, page);
-
     /// <summary>Adds a controller for a kind. Call only before the runtime starts.</summary>
     public Controller<TEntity> AddController<TEntity>(
         IEntityController<TEntity> implementation,
         ControllerOptions options,
         Action<ControllerBuilder<TEntity>>? configure = null)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         var builder = new ControllerBuilder<TEntity>(this);
         configure?.Invoke(builder);
@@ -109,7 +105,6 @@ public sealed class OperatorRuntime
     public async Task RunAsync(IKubernetesClient? electionClient, CancellationToken stop)
     {
         var elector = CreateElector(electionClient);
-        await using var site = await StartHttpServerAsync();
         using var informersStop = new CancellationTokenSource();
         var informers = Task.WhenAll(_running.Select(each => each.RunAsync(informersStop.Token)));
         try
@@ -150,11 +145,6 @@ public sealed class OperatorRuntime
             : null);
         return elector;
     }
-
-    private async Task<OperatorHttpServer?> StartHttpServerAsync() => _settings.HealthAddress is { } health
-        ? await OperatorHttpServer.StartAsync(
-            health, _settings.MetricsAddress ?? health, Live, Ready, _metrics.Exporter, _pages)
-        : null;
 
     private async Task SyncAsync(Task informers, CancellationToken stop)
     {

@@ -11,12 +11,6 @@ public sealed record OperatorSettings
     /// <summary>Null disables leader election, for a single replica.</summary>
     public LeaderElectionConfig? LeaderElection { get; init; }
 
-    /// <summary>The address of the health endpoints; null disables them.</summary>
-    public IPEndPoint? HealthAddress { get; init; }
-
-    /// <summary>The address of the metrics endpoint; null to use the health address.</summary>
-    public IPEndPoint? MetricsAddress { get; init; }
-
     /// <summary>Startup fails if the caches have not synced within this time.</summary>
     public TimeSpan SyncMax { get; init; } = TimeSpan.FromMinutes(2);
 

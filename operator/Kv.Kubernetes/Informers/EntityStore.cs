@@ -1,10 +1,10 @@
-using Kv.Kubernetes.Models;
+using k8s.Models;
 
 namespace Kv.Kubernetes.Informers;
 
 /// <summary>Stores objects by key and by registered indexes. May be read from any thread.</summary>
 internal sealed class EntityStore<TEntity>
-    where TEntity : class, IKubernetesObject<V1ObjectMeta>
+    where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<ObjectKey, TEntity> _entities = [];

@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using k8s.Models;
 using Kv.Kubernetes.Client;
+using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.Informers;
@@ -19,7 +20,7 @@ namespace Kv.Kubernetes.Informers;
 /// Each list is compared with the cache, so changes and deletions that the watch missed are also reported.
 /// Resource versions are compared for equality only.</summary>
 public sealed class Informer<TEntity> : IIndexedCache<TEntity>
-    where TEntity : class, IKubernetesObject<V1ObjectMeta>
+    where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
     private readonly IKubernetesClient _client;
     private readonly InformerOptions _options;

@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes.Client;
-using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Informers;
 
@@ -10,7 +10,7 @@ internal sealed class Reflector<TEntity>(
     string? @namespace,
     TimeProvider time,
     Jitter jitter)
-    where TEntity : class, IKubernetesObject<V1ObjectMeta>
+    where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
     // Watch timeouts are randomized to spread reconnects, as in client-go and kubectl.
     private static readonly TimeSpan WatchLeast = TimeSpan.FromMinutes(5);

@@ -1,6 +1,7 @@
+using k8s.Models;
 using Kv.Kubernetes.Client;
+using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.LeaderElection;
@@ -85,10 +86,11 @@ public sealed class LeaderElector(
         metrics.LeaderElection.Set(config.LeaseName, leads: false);
         try
         {
-            lease.Spec.HolderIdentity = "";
-            lease.Spec.LeaseDurationSeconds = 1;
-            lease.Spec.RenewTime = time.GetUtcNow().UtcDateTime;
-            await client.UpdateAsync(lease, cancelled);
+            var free = KubernetesJson.Clone(lease);
+            free.Spec.HolderIdentity = "";
+            free.Spec.LeaseDurationSeconds = 1;
+            free.Spec.RenewTime = time.GetUtcNow().UtcDateTime;
+            await client.PatchAsync(lease, free, cancelled);
         }
         catch (Exception failure) when (IsRequestFailure(failure) || failure is OperationCanceledException)
         {
@@ -150,7 +152,7 @@ public sealed class LeaderElector(
     private async Task<bool> TryRenewAsync(V1Lease lease, CancellationToken cancelled)
     {
         var now = time.GetUtcNow().UtcDateTime;
-        var next = Json.KubernetesJson.Clone(lease);
+        var next = KubernetesJson.Clone(lease);
         bool isOurs = lease.Spec.HolderIdentity == config.Identity;
         next.Spec.HolderIdentity = config.Identity;
         next.Spec.LeaseDurationSeconds = (int)config.LeaseDuration.TotalSeconds;
@@ -163,7 +165,7 @@ public sealed class LeaderElector(
 
         try
         {
-            await WriteAsync(() => client.UpdateAsync(next, cancelled));
+            await WriteAsync(() => client.PatchAsync(lease, next, cancelled));
             return true;
         }
         catch (KubernetesException lost) when (lost.IsConflict || lost.IsNotFound)
@@ -211,8 +213,8 @@ public sealed class LeaderElector(
         var now = time.GetUtcNow().UtcDateTime;
         return new V1Lease
         {
-            Metadata = { Name = config.LeaseName, NamespaceProperty = config.LeaseNamespace },
-            Spec =
+            Metadata = new() { Name = config.LeaseName, NamespaceProperty = config.LeaseNamespace },
+            Spec = new()
             {
                 HolderIdentity = config.Identity,
                 LeaseDurationSeconds = (int)config.LeaseDuration.TotalSeconds,

@@ -1,62 +1,85 @@
 using System.Diagnostics.Metrics;
+using Prometheus;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>Exports meters in the Prometheus text format. Instruments are named with their Prometheus names. Series
-/// beyond an instrument's limit are dropped, so avoid object names in labels.</summary>
+/// <summary>Copies the measurements of a meter to a prometheus-net registry, so that one instrument feeds both
+/// Prometheus and OpenTelemetry. The package's own adapter would add a prefix to every name, export counters as
+/// gauges, and keep the series of deleted objects for minutes.</summary>
 public sealed class MetricsExporter : IDisposable
 {
-    // Held while the callbacks of observable instruments run, so they must never take it.
-    private readonly Lock _writing = new();
-    private readonly Lock _gate = new();
-    private readonly SortedDictionary<string, MetricFamily> _families = new(StringComparer.Ordinal);
+    private readonly Lock _observing = new();
     private readonly MeterListener _listener = new();
+    private readonly MetricFactory _factory;
+    private HashSet<Gauge.Child> _observed = [];
 
-    /// <param name="isWanted">Selects the meters to export.</param>
-    public MetricsExporter(Func<Meter, bool> isWanted)
+    public MetricsExporter(Meter meter)
     {
+        _factory = Prometheus.Metrics.WithCustomRegistry(Registry);
+        _factory.ExemplarBehavior = ExemplarBehavior.NoExemplars();
         _listener.InstrumentPublished = (instrument, listener) =>
         {
-            if (!isWanted(instrument.Meter) || MetricFamily.TryCreate(instrument) is not { } family)
-                return;
-            lock (_gate)
-                _families[instrument.Name] = family;
-            listener.EnableMeasurementEvents(instrument, family);
+            if (instrument.Meter == meter)
+                listener.EnableMeasurementEvents(instrument);
         };
-        _listener.SetMeasurementEventCallback<long>((_, value, tags, state) => Record(state, value, tags));
-        _listener.SetMeasurementEventCallback<int>((_, value, tags, state) => Record(state, value, tags));
-        _listener.SetMeasurementEventCallback<double>((_, value, tags, state) => Record(state, value, tags));
+        _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Record(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) => Record(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Record(instrument, value, tags));
         _listener.Start();
+        Registry.AddBeforeCollectCallback(Observe);
     }
 
-    /// <summary>Collects and formats all metrics. Calls are serialized, because each starts by clearing the observable
-    /// series and would erase the values of a concurrent call.</summary>
-    public string Write()
-    {
-        lock (_writing)
-        {
-            ForEach(family => family.BeginObservation());
-            _listener.RecordObservableInstruments();
-            using var text = new StringWriter { NewLine = "\n" };
-            ForEach(family => family.Write(text));
-            return text.ToString();
-        }
-    }
+    public CollectorRegistry Registry { get; } = Prometheus.Metrics.NewCustomRegistry();
 
     public void Dispose() => _listener.Dispose();
 
-    private void ForEach(Action<MetricFamily> act)
+    /// <summary>Removes outdated series only after the update, so that a concurrent scrape misses none.</summary>
+    private void Observe()
     {
-        lock (_gate)
+        lock (_observing)
         {
-            foreach (var family in _families.Values)
-                act(family);
+            var before = _observed;
+            _observed = [];
+            try
+            {
+                _listener.RecordObservableInstruments();
+            }
+            finally
+            {
+                foreach (var outdated in before.Except(_observed))
+                    outdated.Remove();
+            }
         }
     }
 
-    private void Record(object? state, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    private void Record(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
-        lock (_gate)
-            ((MetricFamily)state!).Record(value, tags);
+        var labels = tags.ToArray();
+        string[] names = Array.ConvertAll(labels, label => label.Key);
+        string[] values = Array.ConvertAll(labels, label => $"{label.Value}");
+        Array.Sort(names, values, StringComparer.Ordinal);
+        (string name, string help) = (instrument.Name, instrument.Description?.ReplaceLineEndings(@"\n") ?? "");
+        switch (instrument)
+        {
+            case Histogram<double> { Advice: var advice }:
+                var buckets = new HistogramConfiguration { Buckets = advice?.HistogramBucketBoundaries?.ToArray() };
+                _factory.CreateHistogram(name, help, names, buckets).WithLabels(values).Observe(value);
+                break;
+            case Counter<long> or Counter<double>:
+                _factory.CreateCounter(name, help, names).WithLabels(values).Inc(value);
+                break;
+            case ObservableCounter<long> or ObservableCounter<double>:
+                _factory.CreateCounter(name, help, names).WithLabels(values).IncTo(value);
+                break;
+            case UpDownCounter<long>:
+                _factory.CreateGauge(name, help, names).WithLabels(values).Inc(value);
+                break;
+            default:
+                var gauge = _factory.CreateGauge(name, help, names).WithLabels(values);
+                gauge.Set(value);
+                if (instrument.IsObservable)
+                    _observed.Add(gauge);
+                break;
+        }
     }
 }

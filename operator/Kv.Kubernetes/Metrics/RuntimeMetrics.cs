@@ -13,7 +13,7 @@ public sealed class RuntimeMetrics : IDisposable
         Meter = new Meter(MeterName);
 
         // Create the exporter before any instrument, so that it records the initial zeros.
-        Exporter = new MetricsExporter(meter => ReferenceEquals(meter, Meter));
+        Exporter = new MetricsExporter(Meter);
         RestClient = new RestClientMetrics(Meter);
         Queues = new WorkQueueMetrics(Meter);
         Controllers = new ControllerMetrics(Meter);

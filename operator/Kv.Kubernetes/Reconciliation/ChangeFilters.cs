@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes.Informers;
-using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
@@ -9,7 +9,7 @@ public static class ChangeFilters
     /// <summary>Accepts changes to the spec, labels, annotations and deletion state. Ignores status updates, which the
     /// operator writes itself.</summary>
     public static bool ByIntent<TEntity>(EntityChange<TEntity> change)
-        where TEntity : IKubernetesObject<V1ObjectMeta>
+        where TEntity : k8s.IKubernetesObject<V1ObjectMeta>
     {
         if (change.Type != WatchEventType.Modified || change.IsResync || change.Old is null)
             return true;
@@ -22,7 +22,7 @@ public static class ChangeFilters
 
     /// <summary>Accepts every change.</summary>
     public static bool Any<TEntity>(EntityChange<TEntity> change)
-        where TEntity : IKubernetesObject<V1ObjectMeta> => change is not null;
+        where TEntity : k8s.IKubernetesObject<V1ObjectMeta> => change is not null;
 
     private static bool AreEqual(IDictionary<string, string>? left, IDictionary<string, string>? right)
     {

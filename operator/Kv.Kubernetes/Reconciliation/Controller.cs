@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using k8s.Models;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Kv.Kubernetes.Queues;
 using Microsoft.Extensions.Logging;
 
@@ -9,7 +9,7 @@ namespace Kv.Kubernetes.Reconciliation;
 /// <summary>Queues the keys of changed objects and runs the workers that reconcile them. Failed keys are retried
 /// indefinitely.</summary>
 public sealed class Controller<TEntity> : IController, IDisposable
-    where TEntity : class, IKubernetesObject<V1ObjectMeta>
+    where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
     private readonly ControllerOptions _options;
     private readonly Reconciler<TEntity> _reconciler;

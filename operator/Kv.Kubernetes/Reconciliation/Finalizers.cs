@@ -1,4 +1,5 @@
-using Kv.Kubernetes.Models;
+using k8s.Models;
+using Kv.Kubernetes.Json;
 
 namespace Kv.Kubernetes.Reconciliation;
 
@@ -12,7 +13,7 @@ public static class Finalizers
         TEntity entity,
         IReadOnlyList<string> names,
         CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         string[] missing = [.. names.Where(each => !entity.HasFinalizer(each))];
         return missing.Length == 0
@@ -26,7 +27,7 @@ public static class Finalizers
         TEntity entity,
         string name,
         CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         if (!entity.HasFinalizer(name))
             return entity;
@@ -41,9 +42,9 @@ public static class Finalizers
         }
     }
 
-    private static IEnumerable<string> Of(IKubernetesObject<V1ObjectMeta> entity) => entity.Metadata.Finalizers ?? [];
+    private static IEnumerable<string> Of(k8s.IKubernetesObject<V1ObjectMeta> entity) => entity.Metadata.Finalizers ?? [];
 
-    private static V1Patch Change(IKubernetesObject<V1ObjectMeta> entity, string[] finalizers) => V1Patch.Merge(new
+    private static V1Patch Change(k8s.IKubernetesObject<V1ObjectMeta> entity, string[] finalizers) => MergePatches.Of(new
     {
         metadata = new { uid = entity.Uid(), resourceVersion = entity.ResourceVersion(), finalizers },
     });

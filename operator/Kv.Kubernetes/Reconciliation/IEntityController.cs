@@ -1,11 +1,11 @@
-using Kv.Kubernetes.Models;
+using k8s.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
 /// <summary>Reconciles the actual state with an object's spec. It receives a copy of the cached object, is never called
 /// concurrently for the same key, and must be idempotent.</summary>
 public interface IEntityController<TEntity>
-    where TEntity : IKubernetesObject<V1ObjectMeta>
+    where TEntity : k8s.IKubernetesObject<V1ObjectMeta>
 {
     /// <summary>Called when the object may have changed. Exceptions other than <see cref="TerminalReconcileException"/>
     /// are retried indefinitely, with backoff.</summary>

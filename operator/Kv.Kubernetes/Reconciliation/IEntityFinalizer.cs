@@ -1,10 +1,10 @@
-using Kv.Kubernetes.Models;
+using k8s.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
 /// <summary>Cleans up before the server removes an object.</summary>
 public interface IEntityFinalizer<TEntity>
-    where TEntity : IKubernetesObject<V1ObjectMeta>
+    where TEntity : k8s.IKubernetesObject<V1ObjectMeta>
 {
     /// <summary>Return success without a requeue delay to remove the finalizer. With a delay, this method is called
     /// again after that delay or on the next change.</summary>

@@ -1,6 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
@@ -16,7 +16,7 @@ internal sealed class Reconciler<TEntity>(
     IEntityController<TEntity> controller,
     IReadOnlyList<(string Name, IEntityFinalizer<TEntity> Finalizer)> finalizers,
     bool attachesFinalizers)
-    where TEntity : class, IKubernetesObject<V1ObjectMeta>
+    where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<ObjectKey, TEntity> _ended = [];

@@ -1,12 +1,12 @@
 using System.Diagnostics.CodeAnalysis;
-using Kv.Kubernetes.Models;
+using k8s.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
 /// <summary>The outcome of a reconcile, and when to run the next one.</summary>
 [SuppressMessage("Design", "CA1000", Justification = "The shape that users of KubeOps know.")]
 public sealed record ReconciliationResult<TEntity>
-    where TEntity : IKubernetesObject<V1ObjectMeta>
+    where TEntity : k8s.IKubernetesObject<V1ObjectMeta>
 {
     private ReconciliationResult(TEntity entity, bool isSuccess)
     {

@@ -1,6 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes.Crds;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Api;
 

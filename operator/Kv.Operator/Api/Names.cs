@@ -58,6 +58,9 @@ public static class Names
     /// <summary>On a claim: the storage class that the spec named. The API server may fill in another one.</summary>
     public const string RequestedClass = "kvoperator.io/requested-class";
 
+    /// <summary>On a claim: the cluster has had the operator's default memory limit from its start.</summary>
+    public const string DefaultMemory = "kvoperator.io/default-memory";
+
     public static string PeerServiceOf(string cluster) => cluster + "-peers";
 
     public static string ClientServiceOf(string cluster) => cluster;

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Crds;
+using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 

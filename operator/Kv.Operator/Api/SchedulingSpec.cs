@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using System.Text.Json;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Crds;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 

@@ -1,7 +1,8 @@
 using System.ComponentModel;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Crds;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 

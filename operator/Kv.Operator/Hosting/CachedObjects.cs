@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Reconciling;
 
@@ -59,7 +59,7 @@ public sealed class CachedObjects : IClusterObjects
 
     /// <summary>Maps an object to its cluster by label, because claims have no owner reference.</summary>
     public static IEnumerable<ObjectKey> ClusterOf<TEntity>(TEntity entity)
-        where TEntity : IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : k8s.IKubernetesObject<V1ObjectMeta> =>
         entity.GetLabel(Names.Cluster) is { } cluster ? [new ObjectKey(entity.Namespace(), cluster)] : [];
 
     public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken stop) =>
@@ -90,7 +90,7 @@ public sealed class CachedObjects : IClusterObjects
     }
 
     private static IEnumerable<string> KeysOf<TEntity>(TEntity entity)
-        where TEntity : IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : k8s.IKubernetesObject<V1ObjectMeta> =>
         ClusterOf(entity).Select(key => KeyOf(key.Namespace ?? "", key.Name));
 
     private static string KeyOf(string @namespace, string cluster) => $"{@namespace}/{cluster}";

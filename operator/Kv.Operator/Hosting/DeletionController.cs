@@ -1,13 +1,14 @@
 using System.Diagnostics.CodeAnalysis;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
-using Kv.Kubernetes.Models;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Kv.Operator.Hosting;
 
@@ -23,10 +24,10 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
     private readonly Task _running;
 
     public DeletionController(
-        OperatorRuntime runtime, DeletionWatch deletions, IReadOnlyList<string> namespaces, ILogger logger)
+        OperatorRuntime runtime, DeletionWatch deletions, IOptions<OperatorOptions> settings, ILogger logger)
     {
         _deletions = deletions;
-        var followed = new InformerOptions { Namespaces = namespaces };
+        var followed = new InformerOptions { Namespaces = settings.Value.Namespaces };
         Follow<V1KvCluster>(runtime, followed);
         Follow<V1KvSnapshot>(runtime, followed);
         var options = new ControllerOptions
@@ -56,7 +57,7 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
     }
 
     private void Follow<TEntity>(OperatorRuntime runtime, InformerOptions options)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         runtime.GetInformer<TEntity>(options).OnChange(change =>
         {
             if (runtime.Working.IsCompleted)

@@ -1,6 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Events;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
@@ -12,7 +12,7 @@ namespace Kv.Operator.Hosting;
 public sealed class RecordedEvents(EventRecorder recorder, ILogger logger) : IClusterEvents, ISnapshotEvents
 {
     public void Publish(V1KvCluster cluster, bool isWarning, string reason, string message) =>
-        Publish((IKubernetesObject<V1ObjectMeta>)cluster, isWarning, reason, message);
+        Publish((k8s.IKubernetesObject<V1ObjectMeta>)cluster, isWarning, reason, message);
 
     public void LogStep(V1KvCluster cluster, string reason, string message)
     {
@@ -20,7 +20,7 @@ public sealed class RecordedEvents(EventRecorder recorder, ILogger logger) : ICl
         Log.Decided(logger, name, reason, message);
     }
 
-    public void Publish(IKubernetesObject<V1ObjectMeta> about, bool isWarning, string reason, string message)
+    public void Publish(k8s.IKubernetesObject<V1ObjectMeta> about, bool isWarning, string reason, string message)
     {
         string name = $"{about.Namespace()}/{about.Name()}";
         if (isWarning)

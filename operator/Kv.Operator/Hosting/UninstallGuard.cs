@@ -20,7 +20,7 @@ internal sealed class UninstallGuard(IKubernetesClient client, IEntityFinalizer<
         {
             V1KvCluster changed = KubernetesJson.Clone(entity);
             changed.Spec.Storage.Retention.WhenDeleted = VolumeRetention.Retain;
-            entity = await client.UpdateAsync(changed, cancellationToken);
+            entity = await client.PatchAsync(entity, changed, cancellationToken);
         }
 
         return await cleanup.FinalizeAsync(entity, cancellationToken);

@@ -1,7 +1,9 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
 
 namespace Kv.Operator.Objects;
 
@@ -52,77 +54,35 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string PeerScheme => HasPeerTls ? "https" : "http";
 
-    /// <summary>The image for member pods: the requested one, or the current one while the upgrade is refused or waits
-    /// for its snapshot.</summary>
-    public string Image => VersionRefusal is null && !AwaitsSnapshot ? AskedImage : cluster.Status!.Image!;
-
-    /// <summary>The last image that ran on all members. Use it for work that must not fail because of an untested new
-    /// image.</summary>
-    public string SettledImage => cluster.Status?.Image ?? Image;
-
-    /// <summary>Why the requested image change is refused; null if it is not.</summary>
-    public string? VersionRefusal
+    public ImageRules Images => new(
+        Spec.Image ?? (Spec.Version is { } version ? $"{defaults.ImageRepository}:{version}" : null),
+        cluster.Status?.Image,
+        $"{defaults.ImageRepository}:{defaults.DefaultVersion}")
     {
-        get
-        {
-            if (!IsImageChange || AllowsAnyVersion)
-                return null;
-            Version? from = VersionSteps.Parse(cluster.Status!.Version) ?? VersionSteps.OfImage(cluster.Status.Image!);
-            return VersionSteps.Refusal(from, AskedImage, VersionSteps.Parse(cluster.Status.DataVersion));
-        }
-    }
-
-    /// <summary>The requested version change; null if there is none or it is refused. Rolling back to the last image
-    /// that ran on all members does not count.</summary>
-    public DesiredUpgrade? Upgrade
-    {
-        get
-        {
-            bool isUpgrade = IsImageChange && VersionRefusal is null &&
-                !VersionSteps.HaveSameVersionTag(cluster.Status!.Image!, AskedImage);
-            return isUpgrade
-                ? new DesiredUpgrade(cluster.Status!.Image!, VersionSteps.NameOf(AskedImage))
-                {
-                    TakesSnapshot = Spec.Upgrade?.SnapshotBefore != false,
-                    HasDestination = UpgradeDestination is not null,
-                }
-                : null;
-        }
-    }
+        HasFormed = cluster.Status?.ClusterId is not null,
+        MemberVersion = cluster.Status?.Version,
+        DataVersion = cluster.Status?.DataVersion,
+        AllowsAnyVersion = cluster.GetAnnotation(Names.AllowUnsupportedUpgrade) == "true",
+        WantsSnapshot = Spec.Upgrade?.SnapshotBefore != false,
+        HasSnapshotDestination = UpgradeDestination is not null,
+        SnapshotDoneFor =
+            cluster.Status?.UpgradeSnapshot is { Step: not nameof(UpgradeSnapshotStep.Taking) } done ? done.From : null,
+    };
 
     /// <summary>The destination of the pre-upgrade snapshot; null if none is configured.</summary>
     public SnapshotDestination? UpgradeDestination => Spec.Upgrade?.Destination ?? Spec.Snapshots?.Destination;
-
-    /// <summary>Whether the upgrade is still waiting for its snapshot.</summary>
-    public bool AwaitsSnapshot =>
-        Upgrade is { TakesSnapshot: true, HasDestination: true } upgrade &&
-        !(cluster.Status!.UpgradeSnapshot is { Step: not nameof(UpgradeSnapshotStep.Taking) } done &&
-            done.From == upgrade.From);
-
-    private bool IsImageChange =>
-        cluster.Status is { ClusterId: not null, Image: { } settled } && settled != AskedImage;
-
-    /// <summary>Whether the user has disabled the version compatibility checks.</summary>
-    public bool AllowsAnyVersion => cluster.GetAnnotation(Names.AllowUnsupportedUpgrade) == "true";
-
-    /// <summary>If the spec names no image or version, the cluster keeps its image, so that upgrading the operator
-    /// restarts no members.</summary>
-    private string AskedImage => Spec.Image
-        ?? (Spec.Version is { } version ? $"{defaults.ImageRepository}:{version}" : null)
-        ?? cluster.Status?.Image
-        ?? $"{defaults.ImageRepository}:{defaults.DefaultVersion}";
 
     /// <summary>The address that members bind to, as opposed to the one they advertise.</summary>
     public string ListenAddress => defaults.MemberAddress;
 
     public OperatorDefaults Defaults => defaults;
 
-    public long VolumeBytes => new ResourceQuantity(Spec.Storage.Size).ToInt64();
+    public long VolumeBytes => new ExactQuantity(Spec.Storage.Size).RoundUp();
 
     /// <summary>The storage quota. By default it is derived from the volume size, and rises only after all volumes have
     /// been expanded.</summary>
     public long QuotaBytes => Spec.Storage.Quota is { } quota
-        ? new ResourceQuantity(quota).ToInt64()
+        ? new ExactQuantity(quota).RoundUp()
         : cluster.Status?.DefaultQuota ?? DefaultQuotaOf(VolumeBytes);
 
     public static long DefaultQuotaOf(long volumeBytes) => Math.Min(QuotaMax, volumeBytes / 4 * 3);

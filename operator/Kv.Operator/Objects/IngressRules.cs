@@ -1,4 +1,4 @@
-using Kv.Kubernetes.Models;
+using k8s.Models;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Objects;
@@ -33,7 +33,7 @@ internal static class IngressRules
 
     private static V1NetworkPolicyIngressRule Rule(int port, IEnumerable<NetworkSource>? sources) => new()
     {
-        From = sources?.Select(ToPeer).ToList(),
+        FromProperty = sources?.Select(ToPeer).ToList(),
         Ports = [new V1NetworkPolicyPort { Port = port, Protocol = "TCP" }],
     };
 

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 
@@ -120,7 +120,7 @@ public static class MemberPod
     private static V1Container Node(ClusterLayout layout, string member) => new()
     {
         Name = Container,
-        Image = layout.Image,
+        Image = layout.Images.ForMembers,
         ImagePullPolicy = layout.Spec.ImagePullPolicy.ToString(),
         Args = [.. NodeFlags.Of(layout, member, DataDirectory, ClientTlsFolder, PeerTlsFolder)],
         Env = [.. NodeVariables.Of(layout, member)],
@@ -149,7 +149,7 @@ public static class MemberPod
     };
 
     private static V1VolumeMount Mount(string name, string path) =>
-        new() { Name = name, MountPath = path, ReadOnly = true };
+        new() { Name = name, MountPath = path, ReadOnlyProperty = true };
 
     private static List<V1Volume> Volumes(ClusterLayout layout, string member)
     {

@@ -1,4 +1,5 @@
-using Kv.Kubernetes.Models;
+using k8s.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Objects;
@@ -26,7 +27,10 @@ public static class MemberVolume
                 StorageClassName = layout.Spec.Storage.StorageClassName,
                 Resources = new V1VolumeResourceRequirements
                 {
-                    Requests = new Dictionary<string, ResourceQuantity> { ["storage"] = layout.Spec.Storage.Size },
+                    Requests = new Dictionary<string, ResourceQuantity>
+                    {
+                        ["storage"] = new ExactQuantity(layout.Spec.Storage.Size),
+                    },
                 },
             },
         };

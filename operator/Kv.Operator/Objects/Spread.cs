@@ -1,6 +1,6 @@
 using System.Text.Json;
+using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Objects;

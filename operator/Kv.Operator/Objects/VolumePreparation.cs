@@ -1,6 +1,6 @@
 using System.Globalization;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 
@@ -49,11 +49,11 @@ public static class VolumePreparation
         if (source.ClaimName is { } claim)
         {
             container.VolumeMounts!.Add(
-                new V1VolumeMount { Name = SnapshotVolume, MountPath = SnapshotFolder, ReadOnly = true });
+                new V1VolumeMount { Name = SnapshotVolume, MountPath = SnapshotFolder, ReadOnlyProperty = true });
             pod.Spec.Volumes!.Add(new V1Volume
             {
                 Name = SnapshotVolume,
-                PersistentVolumeClaim = new V1PersistentVolumeClaimVolumeSource { ClaimName = claim, ReadOnly = true },
+                PersistentVolumeClaim = new V1PersistentVolumeClaimVolumeSource { ClaimName = claim, ReadOnlyProperty = true },
             });
         }
     }

@@ -1,4 +1,4 @@
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 
@@ -39,8 +39,8 @@ internal sealed class MemberTable(V1KvCluster cluster)
     }
 
     /// <summary>The quota may be unparsable if the spec is invalid.</summary>
-    private long? Quota() => ResourceQuantity.TryParse(cluster.Spec.Storage.Quota, out ResourceQuantity? quota)
-        ? quota!.ToInt64()
+    private long? Quota() => ExactQuantity.TryParse(cluster.Spec.Storage.Quota ?? "", out decimal quota)
+        ? (long)Math.Ceiling(quota)
         : cluster.Status?.DefaultQuota;
 
     private static Markup State(KvMemberStatus member)

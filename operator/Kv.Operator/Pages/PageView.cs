@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
@@ -21,9 +22,9 @@ internal sealed class PageView
 
     public static PageView Of(PageData scene)
     {
-        ILookup<(string?, string), V1KvSnapshot> snapshots =
+        ILookup<(string, string), V1KvSnapshot> snapshots =
             scene.Snapshots.ToLookup(snapshot => (snapshot.Namespace(), snapshot.Spec.Cluster));
-        ILookup<string?, RecordedEvent> events = scene.Events.ToLookup(each => each.Regarding.Uid);
+        ILookup<string, RecordedEvent> events = scene.Events.ToLookup(each => each.Regarding.Uid);
         V1KvCluster[] clusters =
         [
             .. scene.Clusters.OrderBy(ClusterStates.Of)

@@ -69,6 +69,9 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
 
     public bool IsTerminating { get; init; }
 
+    /// <summary>Whether the member's pods get the default memory request and limit.</summary>
+    public bool HasDefaultMemory { get; init; }
+
     /// <summary>Whether the bound volume no longer exists, or is reachable only from a deleted node.</summary>
     public bool IsLost { get; init; }
 

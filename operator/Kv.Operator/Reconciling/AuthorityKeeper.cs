@@ -1,5 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
@@ -26,7 +27,7 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
                 .Where(claim => claim.DeletionTimestamp() is null).OrderBy(claim => claim.Name()),
         ];
 
-        // A rotation rewrites the Secret without these owners, and new certificates may mean a new Secret.
+        // A rotation or new certificates may mean a new Secret.
         KvClusterStatus? status = layout.Cluster.Status;
         string state = $"{status?.AuthorityRotation} {status?.CertificatesExpireAt} " +
             string.Join(' ', claims.Select(claim => claim.Uid()));

@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;

@@ -1,5 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
@@ -17,7 +18,7 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
     /// <returns>Whether only retained claims are left.</returns>
     public async Task<bool> AdvanceAsync(ClusterLayout layout, string? reasonToKeep, CancellationToken stop)
     {
-        bool IsOurs(IKubernetesObject<V1ObjectMeta> part) => part.GetAnnotation(Names.ClusterUid) == layout.Uid;
+        bool IsOurs(k8s.IKubernetesObject<V1ObjectMeta> part) => part.GetAnnotation(Names.ClusterUid) == layout.Uid;
         V1Pod[] pods = [.. (await _live.PodsOfAsync(layout.Namespace, layout.Name, stop)).Where(IsOurs)];
         foreach (V1Pod pod in pods.Where(pod => pod.DeletionTimestamp() is null))
             await client.DeleteAsync(pod, stop);
@@ -51,8 +52,9 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
                 volume.Member, volume.Uid, volume.Version, "The cluster was deleted.");
         }
 
-        ClusterExecutor.Retain(layout, record, claim);
-        await client.UpdateAsync(claim, stop);
+        V1PersistentVolumeClaim retained = KubernetesJson.Clone(claim);
+        ClusterExecutor.Retain(layout, record, retained);
+        await client.PatchAsync(claim, retained, stop);
         return new ClusterAction.RetainVolume(volume.Member, volume.Uid, $"It is kept because {reasonToKeep}.");
     }
 

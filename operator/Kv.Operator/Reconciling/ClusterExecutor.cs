@@ -1,6 +1,7 @@
 using System.Globalization;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
@@ -13,6 +14,8 @@ namespace Kv.Operator.Reconciling;
 /// "not found" count as success. Preconditions ensure that only the observed objects are modified.</summary>
 public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient calls)
 {
+    private readonly DefaultMemory _memory = new(client);
+
     /// <exception cref="KubernetesException">The API server rejected the action; the next reconcile plans again.
     /// </exception>
     /// <exception cref="MemberCallException">The cluster rejected the action; the next reconcile plans again.
@@ -109,7 +112,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     private static MemberEndpoint EndpointOf(Observation seen, string member) =>
         seen.EndpointOf(member) ?? throw new MemberCallException($"The member {member} has no address.");
 
-    private Task CreatePodAsync(
+    private async Task CreatePodAsync(
         ClusterLayout layout, Observation seen, ClusterAction.CreatePod create, CancellationToken stop)
     {
         bool isReady = seen.Observed.Record.Find(create.Member) is { Phase: MemberPhase.Ready };
@@ -119,7 +122,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             VolumePreparation.Restore(pod, layout, create.Member, source);
         if (create.Start == PodStart.Survive && seen.Observed.Record.Recovery is { } recovery)
             VolumePreparation.Keep(pod, recovery);
-        return CreateAsync(pod, stop);
+        await CreateAsync(await _memory.AddAsync(pod, layout, seen.Observed, stop), stop);
     }
 
     /// <summary>Dry-runs the new pod before deleting the old one, so that a rejected pod does not leave the member
@@ -131,6 +134,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         V1Pod trial = MemberPod.Build(layout, restart.Member, PodStart.Resume, "", isServing: true);
         trial.Metadata.Name = null;
         trial.Metadata.GenerateName = restart.Member + "-";
+        trial = await _memory.AddAsync(trial, layout, seen.Observed, stop);
         V1Pod? old = seen.Pods.FirstOrDefault(pod => pod.Uid() == restart.Uid);
         try
         {
@@ -223,6 +227,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     {
         V1PersistentVolumeClaim claim = MemberVolume.Build(layout, member);
         claim.SetAnnotation(Names.RequestedClass, layout.Spec.Storage.StorageClassName);
+        if (DefaultMemory.AppliesTo(layout, seen.Observed))
+            claim.SetAnnotation(Names.DefaultMemory, "true");
         long most = seen.Observed.Volumes
             .Where(volume => volume is { IsOurs: true, IsRetained: false } &&
                 volume.CapacityBytes >= volume.RequestedBytes)
@@ -236,7 +242,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     {
         claim.Spec.Resources ??= new V1VolumeResourceRequirements();
         claim.Spec.Resources.Requests ??= new Dictionary<string, ResourceQuantity>();
-        claim.Spec.Resources.Requests["storage"] = layout.Spec.Storage.Size;
+        claim.Spec.Resources.Requests["storage"] = new ExactQuantity(layout.Spec.Storage.Size);
     }
 
     private async Task SetFinalizerAsync(ClusterLayout layout, bool isWanted, CancellationToken stop) =>
@@ -258,7 +264,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
 
     /// <summary>Creates the object. If it already exists, the next reconcile examines it.</summary>
     private async Task CreateAsync<TEntity>(TEntity entity, CancellationToken stop)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         try
         {

@@ -1,11 +1,12 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Operator.Planning.Rules;
 using Kv.Operator.Snapshots;
+using Kv.Operator.Trust;
 
 namespace Kv.Operator.Reconciling;
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Reconciliation;
@@ -7,6 +8,8 @@ using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
+using Kv.Operator.Trust;
 
 namespace Kv.Operator.Reconciling;
 
@@ -110,7 +113,7 @@ public sealed class ClusterReconciler(
         changed.Metadata.Finalizers!.Remove(Names.Finalizer);
         try
         {
-            return await client.UpdateAsync(changed, stop);
+            return await client.PatchAsync(cluster, changed, stop);
         }
         catch (KubernetesException refused) when (IsRefusal(refused))
         {
@@ -283,7 +286,7 @@ public sealed class ClusterReconciler(
 
         V1KvCluster changed = KubernetesJson.Clone(layout.Cluster);
         changed.Status = status;
-        V1KvCluster written = await client.UpdateStatusAsync(changed, stop);
+        V1KvCluster written = await client.PatchStatusAsync(layout.Cluster, changed, stop);
         if (status.AuthorityRotation != layout.Cluster.Status?.AuthorityRotation)
         {
             string text = status.AuthorityRotation ?? "The CA rotation is complete. The old CA is no longer trusted.";

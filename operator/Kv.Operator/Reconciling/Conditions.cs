@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
@@ -67,7 +67,7 @@ public static class Conditions
     public static void Write(
         ClusterLayout layout, PlanContext scene, Step step, Exposure exposure, KvClusterStatus status)
     {
-        var writer = new Writer(layout.Cluster.Generation(), scene.Now, status.Conditions ?? []);
+        var writer = new Writer(layout.Cluster.Generation() ?? 0, scene.Now, status.Conditions ?? []);
         var blocked = step.Action as ClusterAction.Blocked;
         bool isDone = step.Action is ClusterAction.Nothing && !scene.Desired.IsPaused;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
@@ -14,7 +14,7 @@ namespace Kv.Operator.Reconciling;
 /// final policy, and a CRD and a namespace that have outlived the object. If the operator misses the event, the data
 /// is kept.</summary>
 public sealed class DeletionWatch(
-    IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
+    IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock) : IDeletionWatch
 {
     private const string ClusterDefinition = $"kvclusters.{Names.Group}";
     private const string SnapshotDefinition = $"kvsnapshots.{Names.Group}";
@@ -57,7 +57,7 @@ public sealed class DeletionWatch(
     }
 
     public void Observe<TEntity>(EntityChange<TEntity> change)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         if (change.Type != WatchEventType.Deleted)
             return;
@@ -73,9 +73,8 @@ public sealed class DeletionWatch(
         _pending[last.Uid()] = new Deletion(last, change.IsTombstone);
     }
 
-    /// <summary>Whether the cleanup after an earlier object of the same kind and name is unfinished.</summary>
     public bool IsPending<TEntity>(TEntity successor)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         _pending.Any(each => each.Value.Entity is TEntity old && ObjectKey.Of(old) == ObjectKey.Of(successor));
 
     /// <summary>Makes one attempt at each cleanup that is due. Calls must not overlap.</summary>
@@ -133,11 +132,11 @@ public sealed class DeletionWatch(
 
     // A CRD or namespace that is younger than the object was deleted and created again.
     private async Task<bool> HasOutlivedAsync<TParent>(string name, Deletion deletion, CancellationToken stop)
-        where TParent : class, IKubernetesObject<V1ObjectMeta> =>
+        where TParent : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         await client.GetAsync<TParent>(name, cancellationToken: stop) is { } parent &&
         parent.DeletionTimestamp() is null && parent.CreationTimestamp() <= deletion.Entity.CreationTimestamp();
 
-    private sealed record Deletion(IKubernetesObject<V1ObjectMeta> Entity, bool WasMissed)
+    private sealed record Deletion(k8s.IKubernetesObject<V1ObjectMeta> Entity, bool WasMissed)
     {
         public DateTimeOffset DueAt { get; set; }
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
@@ -28,12 +29,12 @@ public static class DesiredStateReader
             WhenScaled = RetentionOf(spec.Storage.Retention.WhenScaled),
             WhenDeleted = RetentionOf(spec.Storage.Retention.WhenDeleted),
             DefragmentFromBytes = problem is null && defragmentation.Enabled
-                ? new ResourceQuantity(defragmentation.Threshold).ToInt64()
+                ? new ExactQuantity(defragmentation.Threshold).RoundUp()
                 : 0,
             Recovery = RecoveryRequest.Read(layout.Cluster.GetAnnotation(Names.Recover), layout.Uid),
-            Version = layout.AllowsAnyVersion ? null : VersionSteps.OfImage(layout.Image),
-            VersionRefusal = layout.VersionRefusal,
-            Upgrade = layout.Upgrade,
+            Version = layout.Images.ExpectedVersion,
+            VersionRefusal = layout.Images.Refusal,
+            Upgrade = layout.Images.Upgrade,
             Adopts = spec.Bootstrap?.FromEtcd is not null,
             IsAdoptionFinal = spec.Bootstrap?.FromEtcd?.Finalize == true,
             Problem = problem,
@@ -70,8 +71,7 @@ public static class DesiredStateReader
     {
         if (text is null)
             return null;
-        bool isAmount = ResourceQuantity.TryParse(text, out ResourceQuantity? amount) &&
-            amount!.ToDecimal() is >= 1 and <= long.MaxValue;
+        bool isAmount = ExactQuantity.TryParse(text, out decimal amount) && amount is >= 1 and <= long.MaxValue;
         return isAmount ? null : $"{field} is '{text}', but must be a size such as 10Gi.";
     }
 
@@ -81,7 +81,7 @@ public static class DesiredStateReader
     {
         const long ByteCountMin = 10_000_000;
         bool isMissing = text is not null && char.IsAsciiDigit(text[^1]) &&
-            new ResourceQuantity(text).ToDecimal() < ByteCountMin;
+            new ExactQuantity(text).ToDecimal() < ByteCountMin;
         return isMissing && layout.Cluster.Status is not { NextMember: > 0 }
             ? $"{field} is '{text}', which has no unit. Use a size such as {text}Gi."
             : null;

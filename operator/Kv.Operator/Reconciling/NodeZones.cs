@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Reconciling;
 

@@ -1,4 +1,4 @@
-using Kv.Kubernetes.Models;
+using k8s.Models;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;

@@ -1,6 +1,7 @@
 using System.Globalization;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
@@ -63,6 +64,7 @@ public static class ObservedStateReader
             IsStale = (claim.GetAnnotation(Names.Removed) ?? claim.GetAnnotation(Names.Fenced)) is not null,
             Voters = claim.GetAnnotation(Names.Voters)?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [],
             StorageClass = claim.Spec.StorageClassName,
+            HasDefaultMemory = claim.GetAnnotation(Names.DefaultMemory) == "true",
             RequestedClass = claim.GetAnnotation(Names.RequestedClass),
             ProblemText = failing?.Message ?? "",
         };
@@ -140,7 +142,7 @@ public static class ObservedStateReader
     }
 
     private static long BytesOf(IDictionary<string, ResourceQuantity>? amounts) =>
-        amounts is not null && amounts.TryGetValue("storage", out ResourceQuantity? amount) ? amount.ToInt64() : 0;
+        amounts is not null && amounts.TryGetValue("storage", out ResourceQuantity? amount) ? amount.RoundUp() : 0;
 
     internal static DateTimeOffset TimeOf(DateTime? time) =>
         time is { } given

@@ -1,8 +1,9 @@
 using System.Runtime.ExceptionServices;
 using System.Security.Cryptography;
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
@@ -61,7 +62,7 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
 
     private async Task ApplyOrDeleteAsync<TEntity>(
         TEntity wanted, bool isWanted, ReconcileState memory, CancellationToken stop)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         if (isWanted)
         {
@@ -79,7 +80,7 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
     }
 
     private async Task ApplyAsync<TEntity>(TEntity wanted, ReconcileState memory, CancellationToken stop)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         string key = KeyOf<TEntity>(wanted.Name());
         string hash = Convert.ToHexString(SHA256.HashData(KubernetesJson.SerializeToUtf8Bytes(wanted)));
@@ -91,8 +92,8 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         {
             throw new ObstacleException(
                 Obstacle.ForeignObject,
-                $"The {wanted.Kind} {wanted.Name()} already exists and does not belong to this cluster. " +
-                "Delete it, or give the KvCluster another name.");
+                $"The {EntityKind.Of<TEntity>().Kind} {wanted.Name()} already exists and does not belong to this " +
+                "cluster. Delete it, or give the KvCluster another name.");
         }
 
         await client.ApplyAsync(wanted, Names.FieldManager, stop);
@@ -100,14 +101,8 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
     }
 
     private static bool IsOurs<TEntity>(TEntity there, TEntity wanted)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         there.GetAnnotation(Names.ClusterUid) == wanted.GetAnnotation(Names.ClusterUid);
 
     private static string KeyOf<TEntity>(string name) => $"{typeof(TEntity).Name}/{name}";
-}
-
-/// <summary>One of the cluster's objects cannot be created until a user fixes a problem.</summary>
-public sealed class ObstacleException(Obstacle obstacle, string message) : Exception(message)
-{
-    public Obstacle Obstacle { get; } = obstacle;
 }

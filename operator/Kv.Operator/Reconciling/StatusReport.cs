@@ -1,6 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
@@ -29,7 +29,7 @@ public static class StatusReport
         status.ReadyReplicas = scene.Members.Count(
             member => (member.IsHealthy || step.IsLockedOut) && member.Pod?.ReadySince is not null);
         status.Selector = string.Join(',', layout.Selector().Select(label => $"{label.Key}={label.Value}"));
-        status.Image = ImageOf(layout, scene, status.Image);
+        status.Image = layout.Images.Settle(scene);
         status.Version = OldestOf(status.Members.Select(line => line.Version)) ?? status.Version;
         status.DataVersion = OldestOf(scene.Members.Select(member => member.Answer?.DataVersion)) ?? status.DataVersion;
         status.Upgrade = UpgradeOf(layout, scene, status.Version);
@@ -83,16 +83,6 @@ public static class StatusReport
     private static long Roughly(long? before, long now) =>
         before is { } old && Math.Abs(now - old) <= Math.Max(old / 10, 64 * 1024) ? old : now;
 
-    /// <summary>Computes status.image, the fallback if the spec names no image. It changes only once all members run
-    /// the new image, so reverting the spec is enough to roll back a bad one.</summary>
-    private static string? ImageOf(ClusterLayout layout, PlanContext scene, string? before)
-    {
-        bool isNamed = layout.Spec.Image is not null || layout.Spec.Version is not null;
-        bool isSettled = scene.HasFormed &&
-            scene.Members.All(member => member is { IsUpdated: true, IsHealthy: true });
-        return !isNamed || isSettled ? layout.Image : before;
-    }
-
     /// <summary>The lowest version, including members that are not responding. Upgrade checks start from it.</summary>
     private static string? OldestOf(IEnumerable<string?> versions) =>
         versions.Where(version => !string.IsNullOrEmpty(version))
@@ -100,8 +90,8 @@ public static class StatusReport
 
     private static KvUpgradeStatus? UpgradeOf(ClusterLayout layout, PlanContext scene, string? from)
     {
-        if (layout.AwaitsSnapshot)
-            return new KvUpgradeStatus { From = from, To = layout.Upgrade!.To };
+        if (layout.Images.AwaitsSnapshot)
+            return new KvUpgradeStatus { From = from, To = layout.Images.Upgrade!.To };
         bool isUnderWay = scene.Desired.Version is { } to && VersionSteps.Parse(from) is { } oldest && oldest != to &&
             scene.Members.Any(member => member.IsOutdated || member.Answer is null);
         return isUnderWay ? new KvUpgradeStatus { From = from, To = scene.Desired.Version!.ToString() } : null;

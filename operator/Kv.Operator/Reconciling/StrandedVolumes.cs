@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;

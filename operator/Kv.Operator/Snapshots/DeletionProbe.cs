@@ -1,6 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
@@ -24,7 +24,7 @@ internal static class DeletionProbe
     /// <exception cref="KubernetesException">The answer does not show the scope.</exception>
     public static async Task<DeletionScope> AskAsync<TEntity>(
         IKubernetesClient client, TEntity entity, CancellationToken stop)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         TEntity copy = KubernetesJson.Clone(entity);
         copy.Metadata = new V1ObjectMeta

@@ -1,4 +1,4 @@
-using Kv.Kubernetes.Models;
+using k8s.Models;
 
 namespace Kv.Operator.Snapshots;
 
@@ -20,7 +20,7 @@ internal static class JobResources
         var small = Small.ToDictionary(
             each => each.Key,
             each => new[] { each.Value, requests?.GetValueOrDefault(each.Key), limits?.GetValueOrDefault(each.Key) }
-                .Min()!);
+                .MinBy(amount => amount?.ToDecimal())!);
         return [new() { Limits = limits, Requests = small }, new() { Limits = limits, Requests = requests }, new()];
     }
 

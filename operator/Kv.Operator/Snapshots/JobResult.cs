@@ -1,7 +1,7 @@
 using System.Text.Json;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 

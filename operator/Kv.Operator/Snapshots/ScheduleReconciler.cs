@@ -1,6 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
@@ -129,6 +129,6 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
         bool isSame = KubernetesJson.Serialize(changed.Status) ==
             KubernetesJson.Serialize(cluster.Status ?? new KvClusterStatus());
         if (!isSame)
-            await client.UpdateStatusAsync(changed, stop);
+            await client.PatchStatusAsync(cluster, changed, stop);
     }
 }

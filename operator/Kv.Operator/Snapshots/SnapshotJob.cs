@@ -1,5 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
@@ -58,7 +59,7 @@ public static class SnapshotJob
         container.Env = [.. container.Env!, .. SnapshotLogin.Variables(layout)];
         if (tls is not null)
         {
-            container.VolumeMounts!.Add(new V1VolumeMount { Name = TlsVolume, MountPath = TlsFolder, ReadOnly = true });
+            container.VolumeMounts!.Add(new V1VolumeMount { Name = TlsVolume, MountPath = TlsFolder, ReadOnlyProperty = true });
             job.Spec.Template.Spec.Volumes!.Add(new V1Volume
             {
                 Name = TlsVolume,
@@ -167,7 +168,7 @@ public static class SnapshotJob
             new V1Container
             {
                 Name = Container,
-                Image = layout.SettledImage,
+                Image = layout.Images.ForJobs,
                 ImagePullPolicy = layout.Spec.ImagePullPolicy.ToString(),
                 Env =
                 [

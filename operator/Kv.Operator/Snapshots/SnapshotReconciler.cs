@@ -1,10 +1,9 @@
 using System.Net;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
-using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Snapshots;
 
@@ -31,7 +30,7 @@ public sealed class SnapshotReconciler(
 
     /// <summary>Replaces the finalizer where the operator's permissions allow it. If null, the finalizer is used.
     /// </summary>
-    public DeletionWatch? Deletions { get; init; }
+    public IDeletionWatch? Deletions { get; init; }
 
     public async Task<bool> NeedsFinalizerAsync(V1KvSnapshot snapshot, CancellationToken stop) =>
         snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
@@ -96,7 +95,7 @@ public sealed class SnapshotReconciler(
             changed.Metadata.Finalizers.Add(SnapshotNames.Finalizer);
         else
             changed.Metadata.Finalizers.Remove(SnapshotNames.Finalizer);
-        await client.UpdateAsync(changed, stop);
+        await client.PatchAsync(snapshot, changed, stop);
         return true;
     }
 
@@ -207,7 +206,7 @@ public sealed class SnapshotReconciler(
         bool isNews = SnapshotReport.ReasonOf(snapshot) != reason;
         V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
         changed.Status = status;
-        V1KvSnapshot written = await client.UpdateStatusAsync(changed, stop);
+        V1KvSnapshot written = await client.PatchStatusAsync(snapshot, changed, stop);
         if (isNews)
         {
             bool isWarning = phase is SnapshotReport.Pending or SnapshotReport.Failed;

@@ -1,7 +1,7 @@
 using System.Net;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
@@ -146,7 +146,7 @@ internal sealed class SnapshotRemoval(
         changed.Metadata.Finalizers!.Remove(SnapshotNames.Finalizer);
         try
         {
-            await client.UpdateAsync(changed, stop);
+            await client.PatchAsync(snapshot, changed, stop);
         }
         catch (KubernetesException gone) when (gone.IsNotFound)
         {

@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
@@ -61,7 +61,7 @@ public sealed class SnapshotStorage
         {
             Name = VolumeName,
             MountPath = MountPath,
-            ReadOnly = readOnly ? true : null,
+            ReadOnlyProperty = readOnly ? true : null,
         };
     }
 

@@ -1,9 +1,9 @@
 using System.Net;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Trust;
 

@@ -3,13 +3,13 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Trust;
 
@@ -236,9 +236,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             return state;
 
         bool isBegun = state.Next is null && next.Next is not null;
-        V1Secret changed = Write(layout, next, isBegun ? asked : done);
-        changed.Metadata.ResourceVersion = secret.ResourceVersion();
-        await client.UpdateAsync(changed, stop);
+        await RewriteAsync(secret, Write(layout, next, isBegun ? asked : done), stop);
         return next;
     }
 
@@ -294,8 +292,17 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             [PrivateKey] = leaf.Key,
             [AuthorityKey] = authority.Bundle(),
         });
-        wanted.Metadata.ResourceVersion = secret?.ResourceVersion();
-        return secret is null ? await client.CreateAsync(wanted, stop) : await client.UpdateAsync(wanted, stop);
+        return secret is null ? await client.CreateAsync(wanted, stop) : await RewriteAsync(secret, wanted, stop);
+    }
+
+    /// <summary>Replaces the data, and keeps the labels and annotations that other tools have added.</summary>
+    private Task<V1Secret> RewriteAsync(V1Secret read, V1Secret wanted, CancellationToken stop)
+    {
+        V1Secret changed = KubernetesJson.Clone(read);
+        changed.Data = wanted.Data;
+        foreach ((string key, string value) in wanted.Annotations())
+            changed.SetAnnotation(key, value);
+        return client.PatchAsync(read, changed, stop);
     }
 
     private bool IsGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority) =>

@@ -29,10 +29,16 @@ public sealed class RightsTests : IAsyncLifetime
         ("list", "", "nodes"), ("get", "", "persistentvolumes"), ("list", "storage.k8s.io", "storageclasses"),
     ];
 
-    /// <summary>The first is a dry run by an operator that uses finalizers. The second removes a finalizer in the
-    /// runtime, and is how earlier versions added it.</summary>
+    /// <summary>Earlier operators update these instead of patching them, and still run during an upgrade.</summary>
+    private static readonly string[] OfEarlierVersions =
+    [
+        "kvclusters", "kvclusters/status", "kvsnapshots", "kvsnapshots/status", "pods", "persistentvolumeclaims",
+        "secrets", "leases",
+    ];
+
+    /// <summary>A dry run by an operator that uses finalizers.</summary>
     private static readonly (string Verb, string Group, string Resource)[] OfFinalizers =
-        [("create", "kvoperator.io", "kvclusters"), ("patch", "kvoperator.io", "kvclusters")];
+        [("create", "kvoperator.io", "kvclusters")];
 
     /// <summary>Needed only if cert-manager is the issuer; see <see cref="CertManagerTests"/>.</summary>
     private static readonly string[] OfCertManager = ["certificates"];
@@ -60,7 +66,9 @@ public sealed class RightsTests : IAsyncLifetime
         Assert.Empty(_heard.Keys.Except(Granted(role)));
         Assert.Equal(
             [.. OfFinalizers, .. OfOtherPlaces],
-            Granted(role).Except(_heard.Keys).Where(each => !OfCertManager.Contains(each.Resource)));
+            Granted(role).Except(_heard.Keys).Where(each => !OfCertManager.Contains(each.Resource))
+                .Where(each => each.Verb != "update" || !OfEarlierVersions.Contains(each.Resource)));
+        Assert.DoesNotContain(_heard.Keys, each => each.Verb == "update");
     }
 
     [Fact]
@@ -145,7 +153,7 @@ public sealed class RightsTests : IAsyncLifetime
               "spec": { "networkPolicy": { "enabled": false }, "disruption": { "enabled": false } }
             }
             """);
-        await UntilHeardAsync(run, ("update", "", "secrets"), ("delete", "networking.k8s.io", "networkpolicies"),
+        await UntilHeardAsync(run, ("patch", "", "secrets"), ("delete", "networking.k8s.io", "networkpolicies"),
             ("delete", "policy", "poddisruptionbudgets"));
 
         await LiveWithSnapshotsAsync(path, run);
@@ -192,7 +200,7 @@ public sealed class RightsTests : IAsyncLifetime
             }
             """);
         await UntilHeardAsync(run, ("create", "kvoperator.io", "kvsnapshots"), ("delete", "batch", "jobs"),
-            ("delete", "kvoperator.io", "kvsnapshots"), ("update", "kvoperator.io", "kvsnapshots"));
+            ("delete", "kvoperator.io", "kvsnapshots"), ("patch", "kvoperator.io", "kvsnapshots"));
     }
 
     private Task<JsonObject> ChangeAsync(string path, string change) =>
@@ -242,8 +250,7 @@ public sealed class RightsTests : IAsyncLifetime
             await applier.ApplyAsync(value.ToString(), CancellationToken.None);
     }
 
-    private static IReadOnlyList<JsonObject> Manifests() => YamlReader.Read(
-        File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Manifests", "operator.yaml")));
+    private static IReadOnlyList<JsonObject> Manifests() => YamlReader.Read(OperatorManifest.Read());
 
     /// <summary>Converts the ClusterRole to a Role, without the cluster-scoped resources.</summary>
     private static IEnumerable<JsonObject> Namespaced(JsonObject clusterRole)

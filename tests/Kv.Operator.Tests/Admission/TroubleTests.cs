@@ -1,6 +1,6 @@
 using System.Text;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
 
@@ -95,7 +95,7 @@ public sealed class TroubleTests(ScenarioFixture site)
         {
             Client = new ClientTlsSpec(),
         }, isPaused: true);
-        IKubernetesObject<V1ObjectMeta>[] theirs =
+        k8s.IKubernetesObject<V1ObjectMeta>[] theirs =
         [
             await site.Client.CreateAsync(new V1Secret { Metadata = Named($"{cluster.Name}-ca") }),
             await site.Client.CreateAsync(new V1Service
@@ -182,15 +182,15 @@ public sealed class TroubleTests(ScenarioFixture site)
             Soon);
 
     private async Task ToldThenGoneAsync<TEntity>(
-        ScenarioCluster cluster, IKubernetesObject<V1ObjectMeta> theirs, string text)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        ScenarioCluster cluster, k8s.IKubernetesObject<V1ObjectMeta> theirs, string text)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         await UntilDegradedAsync(cluster, "ForeignObject", text);
         TEntity there = (await site.Client.GetAsync<TEntity>(theirs.Name(), site.Space))!;
         Assert.Equal(theirs.Uid(), there.Uid());
         Assert.Null(there.DeletionTimestamp());
         Assert.Null(there.GetAnnotation(Names.ClusterUid));
-        Assert.Empty(there.OwnerReferences());
+        Assert.Empty(there.OwnerReferences() ?? []);
         await site.Client.DeleteAsync<TEntity>(theirs.Name(), site.Space);
     }
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Sandbox.Cluster;
 using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Charts;
@@ -91,9 +92,8 @@ public sealed class ChartRightsTests : IDisposable
         each.Text("kind") is "Role" or "ClusterRole"
         && !each.Pairs("metadata", "labels").Any(pair => pair.Key.Contains("aggregate-to", StringComparison.Ordinal)));
 
-    private static IEnumerable<(string Verb, string Group, string Resource)> Needed() => Granted(YamlReader.Read(
-        File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Manifests", "operator.yaml")))
-        .Single(each => each.Text("kind") == "ClusterRole"));
+    private static IEnumerable<(string Verb, string Group, string Resource)> Needed() =>
+        Granted(YamlReader.Read(OperatorManifest.Read()).Single(each => each.Text("kind") == "ClusterRole"));
 
     private static IEnumerable<(string Verb, string Group, string Resource)> Granted(JsonObject role) =>
         from rule in role.Items("rules")

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Kv.Kubernetes.Models;
+using System.Text.Json.Nodes;
+using k8s.Models;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Tests.Docs;
@@ -67,7 +68,7 @@ internal static class ApiReference
         {
             string here = $"{path}.{name}";
             yield return new Field(here, property, schema.Required?.Contains(name) == true);
-            V1JSONSchemaProps? inner = property.Items ?? property.AdditionalProperties?.Schema;
+            var inner = (V1JSONSchemaProps?)(property.Items ?? property.AdditionalProperties);
             string below = property.Items is not null ? $"{here}[]" : inner is not null ? $"{here}{{}}" : here;
             foreach (Field field in Below(below, inner ?? property))
                 yield return field;
@@ -78,7 +79,7 @@ internal static class ApiReference
     {
         IEnumerable<string> own = (schema.XKubernetesValidations ?? []).Select(rule => rule.Message ?? rule.Rule);
         V1JSONSchemaProps?[] inner =
-            [.. schema.Properties?.Values ?? [], schema.Items, schema.AdditionalProperties?.Schema];
+            [.. schema.Properties?.Values ?? [], (V1JSONSchemaProps?)(schema.Items ?? schema.AdditionalProperties)];
         return own.Concat(inner.OfType<V1JSONSchemaProps>().SelectMany(Rules)).Distinct();
     }
 
@@ -107,7 +108,7 @@ internal static class ApiReference
         public string Row()
         {
             string what = Cell(Schema.Description ?? StandardDescription);
-            string fallback = IsRequired ? "required" : Code(Schema.DefaultProperty?.ToJsonString());
+            string fallback = IsRequired ? "required" : Code(((JsonNode?)Schema.DefaultProperty)?.ToJsonString());
             return $"| `{Path}` | {TypeOf(Schema)} | {fallback} | {what} | {Allowed(Schema)} |\n";
         }
 
@@ -115,8 +116,8 @@ internal static class ApiReference
         {
             { XKubernetesIntOrString: true } => "integer or string",
             { XKubernetesPreserveUnknownFields: true } => "Kubernetes object",
-            { Items: { } item } => $"list of {TypeOf(item)}",
-            { AdditionalProperties.Schema: { } value } => $"map of {TypeOf(value)}",
+            { Items: V1JSONSchemaProps item } => $"list of {TypeOf(item)}",
+            { AdditionalProperties: V1JSONSchemaProps value } => $"map of {TypeOf(value)}",
             { Format: "date-time" } => "time",
             _ => schema.Type ?? "",
         };
@@ -125,7 +126,7 @@ internal static class ApiReference
         {
             var parts = new List<string>();
             if (schema.EnumProperty is { } values)
-                parts.Add(string.Join(", ", values.Select(value => Code(value.GetValue<string>()))));
+                parts.Add(string.Join(", ", values.Select(value => Code(value.ToString()))));
             if (Span(schema.Minimum, schema.Maximum) is { } range)
                 parts.Add(range);
             if (Span(schema.MinLength, schema.MaxLength) is { } length)
@@ -134,7 +135,7 @@ internal static class ApiReference
                 parts.Add(string.Create(CultureInfo.InvariantCulture, $"at most {most} entries"));
             if (schema.Pattern is { } pattern)
                 parts.Add($"must match {Code(pattern)}");
-            if (schema.Items is { Pattern: not null } item)
+            if (schema.Items is V1JSONSchemaProps { Pattern: not null } item)
                 parts.Add($"each entry: {Allowed(item)}");
             return string.Join("; ", parts);
         }

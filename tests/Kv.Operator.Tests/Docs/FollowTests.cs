@@ -44,6 +44,9 @@ public sealed class FollowTests : IAsyncLifetime
         kubectl() {
           if [ "$1" = port-forward ]; then
             forwards[${3%:*}]=$(command kubectl get "$2" -o jsonpath='{.metadata.name}').default.svc:${3#*:}
+          elif [ "${!#}" = charts/install.yaml ]; then
+            sed -E 's/(member-address=)0.0.0.0/\1$$(POD_IP)/; s/(-address=)0.0.0.0/\1$(POD_IP)/' "${!#}" |
+              command kubectl "${@:1:$#-1}" -
           else
             command kubectl "$@"
           fi
@@ -171,7 +174,9 @@ public sealed class FollowTests : IAsyncLifetime
 
         await FollowAsync(new DocCommand("", "helm uninstall kv-operator --namespace kv-operator --wait"));
         await FollowAsync(DocCommand.All.First(each => each.Text == WithoutHelm));
-        await _kubectl.RunAsync("get", "deployment/kv-operator", "--namespace", "kv-operator");
+        string installed = await _kubectl.RunAsync("get", "deployment/kv-operator", "-n", "kv-operator", "-o", "json");
+        Assert.Contains("--health-address=$(POD_IP):", installed, StringComparison.Ordinal);
+        Assert.DoesNotContain("0.0.0.0", installed, StringComparison.Ordinal);
     }
 
     public async ValueTask InitializeAsync()

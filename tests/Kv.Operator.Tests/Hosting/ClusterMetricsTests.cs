@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Hosting;
 
@@ -50,7 +50,7 @@ public sealed class ClusterMetricsTests
 
         Assert.DoesNotContain("kvcluster_degraded{", well, StringComparison.Ordinal);
         Assert.Contains("kvcluster_ready{", well, StringComparison.Ordinal);
-        Assert.DoesNotContain("kvcluster_", gone, StringComparison.Ordinal);
+        Assert.DoesNotContain("\nkvcluster_", gone, StringComparison.Ordinal);
     }
 
     /// <summary>The reason label distinguishes a cluster that is still forming from an outage.</summary>

@@ -1,8 +1,11 @@
 using System.Net;
+using System.Text.Json.Nodes;
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
+using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
@@ -91,43 +94,34 @@ public sealed class ClientTests : IAsyncLifetime
     public async Task Create_update_and_status_update_are_separate_requests()
     {
         _server.On($"POST {Pods}", Answers.Json(Answers.Pod("a", "1"), 201));
-        _server.On($"PUT {Pods}/a", Answers.Json(Answers.Pod("a", "2")));
-        _server.On($"PUT {Pods}/a/status", Answers.Json(Answers.Pod("a", "3")));
-        var pod = new V1Pod { Metadata = { Name = "a", NamespaceProperty = "n" } };
+        _server.On($"PATCH {Pods}/a", Answers.Json(Answers.Pod("a", "2")));
+        _server.On($"PATCH {Pods}/a/status", Answers.Json(Answers.Pod("a", "3")));
+        var pod = new V1Pod { Metadata = new() { Name = "a", NamespaceProperty = "n" } };
 
         pod = await _client.CreateAsync(pod, new WriteOptions { FieldManager = "kv", DryRun = true });
-        pod = await _client.UpdateAsync(pod);
-        pod = await _client.UpdateStatusAsync(pod);
+        pod = await _client.PatchAsync(pod, pod);
+        pod = await _client.PatchStatusAsync(pod, pod);
 
         Assert.Equal("3", pod.ResourceVersion());
         var created = await _server.RequestAsync($"POST {Pods}");
         Assert.Equal(("kv", "All"), (created.Query("fieldManager"), created.Query("dryRun")));
         Assert.Equal("Pod", (string?)created.Json?["kind"]);
-        Assert.Equal("1", (string?)(await _server.RequestAsync($"PUT {Pods}/a")).Json?["metadata"]?["resourceVersion"]);
+        Assert.Equal("""{"metadata":{"resourceVersion":"1"}}""", (await _server.RequestAsync($"PATCH {Pods}/a")).Body);
     }
 
     [Fact]
     public async Task Patches_send_their_content_type()
     {
         _server.On($"PATCH {Pods}/a", Answers.Json(Answers.Pod("a", "2")));
-        var pod = new V1Pod { Metadata = { Name = "a", NamespaceProperty = "n" } };
-        var operations = new JsonPatchDocument()
-            .Test<string[]>("/metadata/finalizers", ["x"])
-            .Add($"/metadata/annotations/{JsonPatchDocument.Escape("kv/x~y")}", "1")
-            .Remove("/metadata/finalizers/0");
+        var pod = new V1Pod { Metadata = new() { Name = "a", NamespaceProperty = "n" } };
+        const string Operations = """[{"op":"remove","path":"/metadata/finalizers/0"}]""";
 
-        await _client.PatchAsync(pod, operations.ToPatch());
-        await _client.PatchAsync(pod, V1Patch.Merge(new { metadata = new { labels = new { a = "b" } } }));
+        await _client.PatchAsync(pod, new V1Patch(JsonNode.Parse(Operations), V1Patch.PatchType.JsonPatch));
+        await _client.PatchAsync(pod, MergePatches.Of(new { metadata = new { labels = new { a = "b" } } }));
 
         var first = await _server.RequestAsync($"PATCH {Pods}/a");
         Assert.Equal("application/json-patch+json", first.Header("Content-Type"));
-        Assert.Equal(
-            """
-            [{"op":"test","path":"/metadata/finalizers","value":["x"]},
-            {"op":"add","path":"/metadata/annotations/kv~1x~0y","value":"1"},
-            {"op":"remove","path":"/metadata/finalizers/0"}]
-            """.ReplaceLineEndings(""),
-            first.Body);
+        Assert.Equal(Operations, first.Body);
         var second = await _server.RequestAsync($"PATCH {Pods}/a", 2);
         Assert.Equal("application/merge-patch+json", second.Header("Content-Type"));
         Assert.Equal("""{"metadata":{"labels":{"a":"b"}}}""", second.Body);
@@ -137,16 +131,14 @@ public sealed class ClientTests : IAsyncLifetime
     public async Task Apply_forces_ownership_and_accepts_201()
     {
         _server.On($"PATCH {Pods}/a", Answers.Json(Answers.Pod("a", "1"), 201));
-        _server.On($"PATCH {Pods}/a/status", Answers.Json(Answers.Pod("a", "2")));
         var pod = new V1Pod
         {
-            Metadata = { Name = "a", NamespaceProperty = "n", ManagedFields = [new V1ManagedFieldsEntry()] },
-            Spec = { Hostname = "h" },
-            Status = { Phase = "Running" },
+            Metadata = new() { Name = "a", NamespaceProperty = "n", ManagedFields = [new V1ManagedFieldsEntry()] },
+            Spec = new() { Hostname = "h" },
+            Status = new() { Phase = "Running" },
         };
 
         await _client.ApplyAsync(pod, "kv");
-        await _client.ApplyStatusAsync(pod, "kv-status");
 
         var applied = await _server.RequestAsync($"PATCH {Pods}/a");
         Assert.Equal("application/apply-patch+yaml", applied.Header("Content-Type"));
@@ -154,9 +146,6 @@ public sealed class ClientTests : IAsyncLifetime
         Assert.Equal(
             """{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a","namespace":"n"},"spec":{"hostname":"h"}}""",
             applied.Body);
-        var status = await _server.RequestAsync($"PATCH {Pods}/a/status");
-        Assert.Null(status.Json?["spec"]);
-        Assert.Equal("Running", (string?)status.Json?["status"]?["phase"]);
     }
 
     [Fact]
@@ -164,7 +153,7 @@ public sealed class ClientTests : IAsyncLifetime
     {
         _server.On($"DELETE {Pods}/a", Answers.Json("""{"kind":"Status","apiVersion":"v1","status":"Success"}"""));
         _server.On($"DELETE {Pods}/b", Answers.Status(409, "Conflict", "the UID in the precondition does not match"));
-        var pod = new V1Pod { Metadata = { Name = "a", NamespaceProperty = "n", Uid = "u-1" } };
+        var pod = new V1Pod { Metadata = new() { Name = "a", NamespaceProperty = "n", Uid = "u-1" } };
         var options = new V1DeleteOptions
         {
             PropagationPolicy = "Foreground",
@@ -192,7 +181,7 @@ public sealed class ClientTests : IAsyncLifetime
              "causes":[{"reason":"FieldValueInvalid","message":"Invalid value: 0","field":"spec.x"}]}
             """;
         _server.On($"POST {Pods}", Answers.Status(422, "Invalid", "Pod is invalid", Details.ReplaceLineEndings("")));
-        var pod = new V1Pod { Metadata = { Name = "a", NamespaceProperty = "n" } };
+        var pod = new V1Pod { Metadata = new() { Name = "a", NamespaceProperty = "n" } };
 
         var refusal = await Assert.ThrowsAsync<KubernetesException>(() => _client.CreateAsync(pod));
 
@@ -218,70 +207,12 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Scales_any_kind()
-    {
-        const string Scale = """
-            {"kind":"Scale","apiVersion":"autoscaling/v1","metadata":{"name":"a","namespace":"n","resourceVersion":"4"},
-             "spec":{"replicas":3},"status":{"replicas":3,"selector":"app=a"}}
-            """;
-        _server.On("GET /apis/apps/v1/namespaces/n/deployments/a/scale", Answers.Json(Scale));
-        _server.On("PUT /apis/apps/v1/namespaces/n/deployments/a/scale", Answers.Json(Scale));
-
-        var scale = await _client.GetScaleAsync<V1Deployment>("a", "n");
-        scale.Spec.Replicas = 5;
-        await _client.UpdateScaleAsync<V1Deployment>(scale);
-
-        var written = await _server.RequestAsync("PUT /apis/apps/v1/namespaces/n/deployments/a/scale");
-        Assert.Equal(5, (int?)written.Json?["spec"]?["replicas"]);
-        Assert.Equal("4", (string?)written.Json?["metadata"]?["resourceVersion"]);
-    }
-
-    [Fact]
-    public async Task Reads_the_log_of_a_container()
-    {
-        _server.On($"GET {Pods}/a/log", Answers.Json("one\ntwo\n"));
-
-        await using var log = await _client.ReadLogAsync(
-            "a", "n", new PodLogOptions { Container = "c", TailLines = 2, Previous = true });
-
-        Assert.Equal("one\ntwo\n", await new StreamReader(log).ReadToEndAsync());
-        string query = (await _server.RequestAsync($"GET {Pods}/a/log")).PathAndQuery;
-        Assert.EndsWith("?container=c&previous=true&tailLines=2", query, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task An_eviction_blocked_by_a_PDB_fails_without_a_retry()
-    {
-        _server.On(
-            $"POST {Pods}/a/eviction",
-            Answers.Status(429, "TooManyRequests", "Cannot evict pod", retryAfter: 10));
-        var eviction = new V1Eviction { Metadata = { Name = "a", NamespaceProperty = "n" } };
-
-        var refusal = await Assert.ThrowsAsync<KubernetesException>(() => _client.EvictAsync(eviction));
-
-        Assert.Equal(StatusReason.TooManyRequests, refusal.Reason);
-        Assert.Single(_server.Requests);
-    }
-
-    [Fact]
-    public async Task Knows_whether_a_kind_is_served()
-    {
-        _server.On("GET /apis/coordination.k8s.io/v1", Answers.Json(
-            """{"kind":"APIResourceList","groupVersion":"coordination.k8s.io/v1","resources":[{"name":"leases"}]}"""));
-        _server.On("GET /apis/batch/v1", Answers.Json("""{"kind":"APIResourceList","resources":[{"name":"x"}]}"""));
-
-        Assert.True(await _client.IsServedAsync<V1Lease>());
-        Assert.False(await _client.IsServedAsync<V1Job>());
-        Assert.False(await _client.IsServedAsync<V1StorageClass>());
-    }
-
-    [Fact]
     public async Task A_conflicting_update_is_retried_on_the_latest_version()
     {
         _server.On(
             $"GET {Pods}/a", Answers.Json(Answers.Pod("a", "1")), Answers.Json(Answers.Pod("a", "2")));
         _server.On(
-            $"PUT {Pods}/a",
+            $"PATCH {Pods}/a",
             Answers.Status(409, "Conflict", "the object has been modified"),
             Answers.Json(Answers.Pod("a", "3")));
 
@@ -292,9 +223,34 @@ public sealed class ClientTests : IAsyncLifetime
         });
 
         Assert.Equal("3", changed?.ResourceVersion());
-        var second = await _server.RequestAsync($"PUT {Pods}/a", 2);
+        var second = await _server.RequestAsync($"PATCH {Pods}/a", 2);
         Assert.Equal("2", (string?)second.Json?["metadata"]?["resourceVersion"]);
         Assert.Equal("v", (string?)second.Json?["metadata"]?["annotations"]?["k"]);
+    }
+
+    [Fact]
+    public async Task Unknown_fields_of_a_pod_survive_a_change()
+    {
+        const string Pod = """
+            {"metadata":{"name":"a","namespace":"n","resourceVersion":"4","labels":{"old":"1"},"future":[1]},
+             "spec":{"future":true,"containers":[{"name":"c","future":{"deep":1},"resources":{"limits":{"cpu":1}}}]}}
+            """;
+        _server.On($"GET {Pods}/a", Answers.Json(Pod));
+        _server.On($"PATCH {Pods}/a", Answers.Json(Pod));
+
+        await _client.ModifyAsync<V1Pod>("a", "n", pod => pod.Labels().Remove("old") && pod.Labels().TryAdd("b", "2"));
+
+        Assert.Equal(
+            """{"metadata":{"labels":{"old":null,"b":"2"},"resourceVersion":"4"}}""",
+            (await _server.RequestAsync($"PATCH {Pods}/a")).Body);
+    }
+
+    [Fact]
+    public async Task An_empty_list_written_as_null_is_an_empty_list()
+    {
+        _server.On($"GET {Pods}", Answers.Json("""{"items":null}"""));
+
+        Assert.Empty(await _client.ListAsync<V1Pod>("n"));
     }
 
     [Fact]

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
-using Kv.Kubernetes.Models;
 using Kv.Kubernetes.Reconciliation;
 using Microsoft.Extensions.Logging.Abstractions;
 

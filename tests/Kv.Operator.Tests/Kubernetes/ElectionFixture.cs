@@ -1,4 +1,5 @@
 using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Metrics;
 using Kv.Testing;

@@ -1,11 +1,14 @@
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
+using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Events;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
+using Kv.Kubernetes.Json;
 using Kv.Kubernetes.LeaderElection;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.Client;
@@ -42,6 +45,35 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         return ValueTask.CompletedTask;
     }
 
+    /// <summary>Kubernetes rejects a micro-time that does not have exactly six fractional digits.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(120_000)]
+    [InlineData(123_456)]
+    public async Task The_micro_times_of_leases_and_events_are_accepted(int microseconds)
+    {
+        DateTime time = new DateTime(2026, 1, 2, 3, 4, 5, DateTimeKind.Utc).AddMicroseconds(microseconds);
+
+        var lease = await _client.CreateAsync(
+            new V1Lease { Metadata = Named("l"), Spec = new() { AcquireTime = time, RenewTime = time } });
+        var written = await _client.CreateAsync(new Eventsv1Event
+        {
+            Metadata = Named("e"),
+            EventTime = time,
+            Series = new() { Count = 2, LastObservedTime = time },
+            Regarding = lease.MakeObjectReference(),
+            ReportingController = "example.io/tests",
+            ReportingInstance = "one",
+            Action = "Test",
+            Reason = "Test",
+            Type = "Normal",
+        });
+
+        DateTime?[] stored =
+            [lease.Spec.AcquireTime, lease.Spec.RenewTime, written.EventTime, written.Series.LastObservedTime];
+        Assert.All(stored, each => Assert.Equal(time, each));
+    }
+
     [Fact]
     public async Task An_object_is_created_updated_and_deleted()
     {
@@ -52,14 +84,15 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         var twice = await Assert.ThrowsAsync<KubernetesException>(() => _client.CreateAsync(secret));
         Assert.True(twice.IsAlreadyExists);
 
-        created.SetLabel("a", "b");
-        var updated = await _client.UpdateAsync(created);
-        var stale = await Assert.ThrowsAsync<KubernetesException>(() => _client.UpdateAsync(created));
+        var changed = KubernetesJson.Clone(created);
+        changed.SetLabel("a", "b");
+        var updated = await _client.PatchAsync(created, changed);
+        var stale = await Assert.ThrowsAsync<KubernetesException>(() => _client.PatchAsync(created, changed));
         Assert.True(stale.IsConflict);
         var listed = await _client.ListAsync<V1Secret>(_space, "a=b");
         Assert.Equal(updated.ResourceVersion(), listed.Single().ResourceVersion());
 
-        var other = new V1Secret { Metadata = { Name = "s", NamespaceProperty = _space, Uid = "another" } };
+        var other = new V1Secret { Metadata = new() { Name = "s", NamespaceProperty = _space, Uid = "another" } };
         var wrong = await Assert.ThrowsAsync<KubernetesException>(() => _client.DeleteAsync(other));
         Assert.True(wrong.IsConflict);
         Assert.True(await _client.DeleteAsync(updated));
@@ -89,13 +122,12 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
     [Fact]
     public async Task A_schema_violation_names_the_field()
     {
-        var pet = new Pet { Metadata = Named("rex"), Spec = { Food = "stones" } };
+        var pet = new Pet { Metadata = Named("rex"), Spec = new() { Food = "stones" } };
 
         var refusal = await Assert.ThrowsAsync<KubernetesException>(() => _client.CreateAsync(pet));
 
         Assert.True(refusal.IsInvalid);
         Assert.Equal("spec.food", refusal.Causes.Single().Field);
-        Assert.True(await _client.IsServedAsync<Pet>());
     }
 
     [Fact]
@@ -130,9 +162,9 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         var running = runtime.RunAsync(_client, stop.Token);
         await runtime.Working.WaitAsync(TimeSpan.FromSeconds(20));
 
-        var rex = await _client.CreateAsync(new Pet { Metadata = Named("rex"), Spec = { Food = "fish" } });
+        var rex = await _client.CreateAsync(new Pet { Metadata = Named("rex"), Spec = new() { Food = "fish" } });
         await MoodAsync("rex", "fed with fish");
-        await _client.PatchAsync(rex, V1Patch.Merge(new { spec = new { food = "meat" } }));
+        await _client.PatchAsync(rex, MergePatches.Of(new { spec = new { food = "meat" } }));
         await MoodAsync("rex", "fed with meat");
         await _client.DeleteAsync<V1ConfigMap>("rex-bowl", _space); // the owned object is recreated
         await SoonAsync(async () => await _client.GetAsync<V1ConfigMap>("rex-bowl", _space) is not null);
@@ -182,8 +214,9 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         };
         bowl.AddOwnerReference(pet.MakeOwnerReference());
         await _client.ApplyAsync(bowl, "pets", stop);
+        Pet read = KubernetesJson.Clone(pet);
         pet.Status.Mood = $"fed with {pet.Spec.Food}";
-        await _client.UpdateStatusAsync(pet, stop);
+        await _client.PatchStatusAsync(read, pet, stop);
         events.Publish(pet, "Fed", pet.Status.Mood);
         return ReconciliationResult<Pet>.Success(pet);
     }
@@ -217,12 +250,12 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         properties["spec"].Properties!["food"] = food;
         var definition = new V1CustomResourceDefinition
         {
-            Metadata = { Name = "pets.example.io" },
-            Spec =
+            Metadata = new() { Name = "pets.example.io" },
+            Spec = new()
             {
                 Group = "example.io",
                 Scope = "Namespaced",
-                Names = { Kind = "Pet", Plural = "pets" },
+                Names = new() { Kind = "Pet", Plural = "pets" },
                 Versions =
                 [
                     new V1CustomResourceDefinitionVersion
@@ -237,6 +270,6 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
             },
         };
         await _client.ApplyAsync(definition, "tests");
-        await SoonAsync(() => _client.IsServedAsync<Pet>());
+        await ServedKind.AwaitAsync(fixture.Client, ObjectPath.Of("example.io/v1", "pets"));
     }
 }

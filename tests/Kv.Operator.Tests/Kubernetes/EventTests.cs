@@ -1,8 +1,9 @@
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Events;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Kv.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -12,7 +13,7 @@ public sealed class EventTests : IAsyncLifetime
 {
     private const string Post = "POST /apis/events.k8s.io/v1/namespaces/n/events";
 
-    private static readonly V1Pod Pod = new() { Metadata = { Name = "a", NamespaceProperty = "n", Uid = "u-1" } };
+    private static readonly V1Pod Pod = new() { Metadata = new() { Name = "a", NamespaceProperty = "n", Uid = "u-1" } };
 
     private readonly ManualTime _time = new();
     private readonly RuntimeMetrics _metrics = new();
@@ -95,7 +96,7 @@ public sealed class EventTests : IAsyncLifetime
     {
         for (int each = 0; each < 40; each++)
             _recorder.Publish(Pod, "Reason", $"note {each}", EventType.Warning);
-        var other = new V1Pod { Metadata = { Name = "b", NamespaceProperty = "n", Uid = "u-2" } };
+        var other = new V1Pod { Metadata = new() { Name = "b", NamespaceProperty = "n", Uid = "u-2" } };
         _recorder.Publish(other, "Reason", "of another object", EventType.Warning);
         await _server.RequestAsync(Post, 26);
         _time.Advance(TimeSpan.FromMinutes(5));

@@ -1,8 +1,9 @@
 using System.Threading.Channels;
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Informers;
-using Kv.Kubernetes.Models;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Operator.Tests.Kubernetes;

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Sandbox.ApiServer.Patches;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Tests.Kubernetes;
@@ -49,9 +50,9 @@ internal sealed class LeaseServer
         const string Path = "/apis/coordination.k8s.io/v1/namespaces/n/leases";
         server.On($"GET {Path}/kv", context => AnswerAsync(context, (_, lease) => lease));
         server.On($"POST {Path}", context => AnswerAsync(context, (body, lease) => lease is null ? body : null));
-        server.On($"PUT {Path}/kv", context => AnswerAsync(context, (body, lease) =>
+        server.On($"PATCH {Path}/kv", context => AnswerAsync(context, (body, lease) =>
             (string?)body!["metadata"]?["resourceVersion"] == (string?)lease?["metadata"]?["resourceVersion"]
-                ? body
+                ? MergePatch.Apply(lease!.DeepClone().AsObject(), body.AsObject())
                 : null));
     }
 
@@ -68,7 +69,7 @@ internal sealed class LeaseServer
             var result = next(isRead ? null : request.Json, _lease);
             if (result is null)
             {
-                string reason = context.Request.Method == "PUT" ? "Conflict" : "AlreadyExists";
+                string reason = context.Request.Method == "PATCH" ? "Conflict" : "AlreadyExists";
                 return Answers.Status(409, reason, "not so")(context);
             }
 

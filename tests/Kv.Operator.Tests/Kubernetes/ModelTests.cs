@@ -1,38 +1,50 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
+using Kv.Operator.Tests.Charts;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
 public sealed class ModelTests
 {
     [Fact]
-    public void Unknown_fields_survive_a_round_trip()
+    public void An_object_that_was_read_has_a_kind_metadata_spec_and_status()
     {
-        const string Pod = """
-            {"apiVersion":"v1","kind":"Pod","metadata":{"name":"a","namespace":"n","uid":"u","futureMeta":{"x":[1]}},
-             "spec":{"containers":[{"name":"c","futureField":{"deep":true},"resources":{"limits":{"cpu":"500m"}}}],
-                     "volumes":[{"name":"v","nfs":{"server":"s","path":"/"}}]},
-             "status":{"phase":"Running","podIP":"10.0.0.1","podIPs":[{"ip":"10.0.0.1"}],"hostIP":"h"},
-             "extra":[null,2.50]}
-            """;
+        var pod = KubernetesJson.Deserialize<V1Pod>("{}");
 
-        var read = KubernetesJson.Deserialize<V1Pod>(Pod);
-
-        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Pod), KubernetesJson.SerializeToNode(read)));
-        Assert.Equal("10.0.0.1", read.Status.PodIPs?[0].Ip);
-        Assert.Equal("n", read.Namespace());
+        Assert.Equal(("v1", "Pod"), (pod.ApiVersion, pod.Kind));
+        Assert.All<object>([pod.Metadata, pod.Spec, pod.Status], Assert.NotNull);
     }
+
+    /// <summary>The models start with null members, so such an initializer compiles but throws.</summary>
+    [Fact]
+    public void No_initializer_fills_a_member_without_creating_it()
+    {
+        static IEnumerable<(string File, string Text)> Sources(string folder) => Directory
+            .EnumerateFiles(Path.Combine(ChartFiles.Root, folder), "*.cs", SearchOption.AllDirectories)
+            .Select(file => (file, File.ReadAllText(file)));
+
+        Assert.All(
+            Sources("operator").Concat(Sources("tests/Kv.Operator.Tests")),
+            source => Assert.DoesNotMatch(@"\b(Metadata|Spec|Status|Template|Labels|Names) =\s+\{", source.Text));
+    }
+
+    [Theory]
+    [InlineData("1m", 1)]
+    [InlineData("1.1Gi", 1_181_116_007)]
+    public void Whole_units_are_rounded_up(string text, long expected) =>
+        Assert.Equal(expected, new ExactQuantity(text).RoundUp());
 
     [Fact]
     public void A_new_object_says_its_kind_and_has_no_field_that_was_not_set()
     {
-        var lease = new V1Lease { Metadata = { Name = "l" } };
+        var lease = new V1Lease { Metadata = new() { Name = "l" } };
 
         Assert.Equal(
-            """{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"name":"l"},"spec":{}}""",
+            """{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"name":"l"}}""",
             KubernetesJson.Serialize(lease));
     }
 
@@ -65,28 +77,6 @@ public sealed class ModelTests
         Assert.Throws<JsonException>(() =>
             KubernetesJson.Deserialize<V1ObjectMeta>("""{"creationTimestamp":"soon"}"""));
 
-    [Fact]
-    public void An_empty_list_written_as_null_is_an_empty_list()
-    {
-        var list = KubernetesJson.Deserialize<KubernetesList<V1Pod>>("""{"metadata":{},"items":null}""");
-
-        Assert.Empty(list.Items);
-    }
-
-    [Theory]
-    [InlineData("25%", false)]
-    [InlineData("2", false)]
-    [InlineData(2, true)]
-    public void IntOrString_keeps_its_JSON_type(object value, bool isInt)
-    {
-        string json = JsonSerializer.Serialize(value);
-
-        var read = KubernetesJson.Deserialize<IntOrString>(json);
-
-        Assert.Equal(isInt, read.IsInt);
-        Assert.Equal(json, KubernetesJson.Serialize(read));
-    }
-
     [Theory]
     [InlineData("1Gi", "1024Mi")]
     [InlineData("500m", "0.5")]
@@ -96,18 +86,10 @@ public sealed class ModelTests
     [InlineData("100n", "0.1u")]
     [InlineData("1.5Gi", "1536Mi")]
     [InlineData("+2", "2")]
-    public void Quantities_are_equal_by_value(string left, string right)
+    public void Quantities_are_equal_by_value_and_keep_their_spelling(string left, string right)
     {
-        Assert.Equal(new ResourceQuantity(left), new ResourceQuantity(right));
-        Assert.Equal(new ResourceQuantity(left).GetHashCode(), new ResourceQuantity(right).GetHashCode());
-    }
-
-    [Fact]
-    public void Quantities_are_ordered_by_value()
-    {
-        Assert.True(new ResourceQuantity("9Gi") < new ResourceQuantity("10Gi"));
-        Assert.True(new ResourceQuantity("1G") < new ResourceQuantity("1Gi"));
-        Assert.Equal(1, new ResourceQuantity("1m").ToInt64());
+        Assert.Equal(new ExactQuantity(left).ToDecimal(), new ExactQuantity(right).ToDecimal());
+        Assert.Equal(left, KubernetesJson.Clone<ResourceQuantity>(new ExactQuantity(left)).ToString());
     }
 
     [Theory]
@@ -117,25 +99,14 @@ public sealed class ModelTests
     [InlineData("1gi")]
     [InlineData("1Kib")]
     [InlineData(" 1")]
+    [InlineData("1e999999999")]
     [InlineData("9999999999999999999Ei")]
     public void An_invalid_quantity_keeps_its_text_but_has_no_value(string text)
     {
-        Assert.False(ResourceQuantity.TryParse(text, out _));
+        Assert.False(ExactQuantity.TryParse(text, out _));
         var read = KubernetesJson.Deserialize<ResourceQuantity>(JsonSerializer.Serialize(text));
-        Assert.Equal(text, read.Value);
-        Assert.Throws<FormatException>(() => read.ToDecimal());
-    }
-
-    [Fact]
-    public void AdditionalProperties_is_a_schema_or_a_boolean()
-    {
-        const string Schema = """{"type":"object","additionalProperties":{"type":"string"},"default":{"a":1}}""";
-
-        var read = KubernetesJson.Deserialize<V1JSONSchemaProps>(Schema);
-        Assert.Equal("string", read.AdditionalProperties?.Schema?.Type);
-        Assert.False(KubernetesJson.Deserialize<V1JSONSchemaProps>("""{"additionalProperties":false}""")
-            .AdditionalProperties?.Allows);
-        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Schema), KubernetesJson.SerializeToNode(read)));
+        Assert.Equal(text, read.ToString());
+        Assert.Equal(0, read.ToDecimal());
     }
 
     [Fact]

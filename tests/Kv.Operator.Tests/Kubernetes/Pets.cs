@@ -1,4 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Reconciliation;
 
 namespace Kv.Operator.Tests.Kubernetes;

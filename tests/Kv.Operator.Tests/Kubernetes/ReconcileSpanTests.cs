@@ -1,5 +1,8 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Metrics;
@@ -60,7 +63,16 @@ public sealed class ReconcileSpanTests
     }
 
     [Fact]
-    public void Without_a_listener_there_is_no_span() => ReconcileSpan.AddEvent("nobody hears of it");
+    public void An_event_outside_a_reconcile_is_not_added_to_another_span()
+    {
+        using var listener = new ActivityListener { ShouldListenTo = each => each.Name == ReconcileSpan.SourceName };
+        ActivitySource.AddActivityListener(listener);
+        using Activity other = new Activity("other").Start();
+
+        ReconcileSpan.AddEvent("Fed");
+
+        Assert.Empty(other.Events);
+    }
 
     private static Task<ReconciliationResult<Pet>> Feed(Pet pet)
     {

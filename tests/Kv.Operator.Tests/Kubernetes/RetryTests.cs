@@ -1,8 +1,10 @@
 using System.Net.Http.Headers;
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
+using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
@@ -11,7 +13,7 @@ namespace Kv.Operator.Tests.Kubernetes;
 public sealed class RetryTests : IAsyncLifetime
 {
     private const string Pods = "/api/v1/namespaces/n/pods";
-    private static readonly V1Pod Pod = new() { Metadata = { Name = "a", NamespaceProperty = "n" } };
+    private static readonly V1Pod Pod = new() { Metadata = new() { Name = "a", NamespaceProperty = "n" } };
 
     private readonly ManualTime _time = new();
     private readonly RuntimeMetrics _metrics = new();
@@ -93,10 +95,10 @@ public sealed class RetryTests : IAsyncLifetime
     public async Task A_request_that_is_not_answered_in_time_fails()
     {
         using var client = Client();
-        _server.On($"PUT {Pods}/a", Answers.Silence());
+        _server.On($"PATCH {Pods}/a", Answers.Silence());
 
-        var written = client.UpdateAsync(Pod);
-        await _server.RequestAsync($"PUT {Pods}/a");
+        var written = client.PatchAsync(Pod, MergePatches.Of(new { }));
+        await _server.RequestAsync($"PATCH {Pods}/a");
         _time.Advance(TimeSpan.FromSeconds(30));
 
         var late = await Assert.ThrowsAsync<TimeoutException>(() => written);

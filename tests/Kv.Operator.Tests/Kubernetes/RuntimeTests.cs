@@ -140,16 +140,15 @@ public sealed class RuntimeTests : IAsyncLifetime
     [Fact]
     public async Task Health_readiness_and_metrics_are_served()
     {
-        var address = new IPEndPoint(IPAddress.Parse("127.4.7.2"), 0);
         var (live, ready) = (new HealthChecks(), new HealthChecks());
         string? finding = "not yet";
         ready.Add("caches", () => finding);
         live.Add("lane", () => null);
         _bench.Metrics.Meter.CreateCounter<long>("kv_test_total", description: "A \"test\"\nof two lines").Add(
             3, new KeyValuePair<string, object?>("name", "a\"b\\c"));
-        await using var site =
-            await OperatorHttpServer.StartAsync(address, address, live, ready, _bench.Metrics.Exporter);
-        using var http = new HttpClient { BaseAddress = site.Addresses[0] };
+        await using var site = await LocalWebApplication.StartAsync(app =>
+            app.UseChecks("/healthz", live).UseChecks("/readyz", ready).UseMetrics(_bench.Metrics));
+        using var http = new HttpClient { BaseAddress = new Uri(site.Urls.Single()) };
 
         Assert.Equal("ok", await http.GetStringAsync("/healthz"));
         Assert.Equal("[+]lane ok\n", await http.GetStringAsync("/healthz?verbose"));
@@ -209,8 +208,9 @@ public sealed class RuntimeTests : IAsyncLifetime
             histogram.Record(value);
 
         Assert.Contains(
-            "# TYPE kv_seconds histogram\nkv_seconds_bucket{le=\"0.5\"} 2\nkv_seconds_bucket{le=\"1\"} 3\n" +
-            "kv_seconds_bucket{le=\"+Inf\"} 4\nkv_seconds_sum 10.3\nkv_seconds_count 4\n",
+            "# TYPE kv_seconds histogram\nkv_seconds_sum 10.3\nkv_seconds_count 4\n" +
+            "kv_seconds_bucket{le=\"0.5\"} 2\nkv_seconds_bucket{le=\"1\"} 3\n" +
+            "kv_seconds_bucket{le=\"+Inf\"} 4\n",
             _bench.Metrics.Exporter.Write(),
             StringComparison.Ordinal);
     }

@@ -1,7 +1,8 @@
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Kv.Kubernetes.Models;
+using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Hosting;
 using Kv.Operator.Members;

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
@@ -119,7 +119,7 @@ public sealed class GoldenTests
         KubernetesYaml.Deserialize<V1KvCluster>(File.ReadAllText(Path.Combine(Folder(), name + ".spec.yaml"))),
         new OperatorDefaults());
 
-    private static IEnumerable<IKubernetesObject<V1ObjectMeta>> ObjectsOf(ClusterLayout layout)
+    private static IEnumerable<k8s.IKubernetesObject<V1ObjectMeta>> ObjectsOf(ClusterLayout layout)
     {
         string seed = $"{layout.Name}-0";
         string joiner = $"{layout.Name}-1";
@@ -156,10 +156,10 @@ public sealed class GoldenTests
         return pod;
     }
 
-    private static string Write(IEnumerable<IKubernetesObject<V1ObjectMeta>> objects)
+    private static string Write(IEnumerable<k8s.IKubernetesObject<V1ObjectMeta>> objects)
     {
         var text = new StringBuilder();
-        foreach (IKubernetesObject<V1ObjectMeta> each in objects)
+        foreach (k8s.IKubernetesObject<V1ObjectMeta> each in objects)
         {
             JsonObject json = KubernetesJson.SerializeToNode<object>(each).AsObject();
             json.Remove("status");

@@ -2,6 +2,7 @@ using System.Net;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Metrics;
 using Kv.Operator.Pages;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Tests.Pages;
@@ -10,8 +11,7 @@ namespace Kv.Operator.Tests.Pages;
 internal sealed class PageServer : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stop = new();
-    private readonly RuntimeMetrics _metrics = new();
-    private OperatorHttpServer _site = null!;
+    private WebApplication _site = null!;
     private PageData _scene;
     private int _reads;
 
@@ -21,7 +21,7 @@ internal sealed class PageServer : IAsyncDisposable
 
     public HttpClient Http { get; private set; } = null!;
 
-    public Uri Address => _site.Addresses[0];
+    public Uri Address => new(_site.Urls.Single());
 
     /// <summary>How often the caches were read.</summary>
     public int Reads => Volatile.Read(ref _reads);
@@ -39,11 +39,8 @@ internal sealed class PageServer : IAsyncDisposable
             WriteMax = writeMax ?? TimeSpan.FromSeconds(60),
         };
         var page = new StatusPage(site.Feed, site.Streams);
-        var pages =
-            new Dictionary<string, RequestDelegate> { ["/"] = page.ShowAsync, ["/events"] = page.StreamEventsAsync };
-        var address = new IPEndPoint(IPAddress.Parse("127.4.9.1"), 0);
-        site._site = await OperatorHttpServer.StartAsync(
-            address, address, new HealthChecks(), new HealthChecks(), site._metrics.Exporter, pages);
+        site._site = await LocalWebApplication.StartAsync(app =>
+            app.UsePage("/", page.ShowAsync).UsePage("/events", page.StreamEventsAsync));
         site.Http = new HttpClient { BaseAddress = site.Address };
         return site;
     }
@@ -63,7 +60,6 @@ internal sealed class PageServer : IAsyncDisposable
         await _stop.CancelAsync();
         Http.Dispose();
         await _site.DisposeAsync();
-        _metrics.Dispose();
         _stop.Dispose();
     }
 

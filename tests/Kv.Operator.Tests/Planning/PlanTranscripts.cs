@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Planning;

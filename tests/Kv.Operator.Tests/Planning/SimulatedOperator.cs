@@ -1,4 +1,5 @@
 using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
 
 namespace Kv.Operator.Tests.Planning;
 

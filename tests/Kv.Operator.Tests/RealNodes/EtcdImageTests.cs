@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using Kv.Kubernetes.Models;
+using k8s.Models;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Scenarios;
 

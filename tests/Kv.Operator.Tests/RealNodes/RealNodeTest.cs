@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Scenarios;

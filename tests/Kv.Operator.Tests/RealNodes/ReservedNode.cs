@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using Kv.Kubernetes.Models;
+using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
 

@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 
 namespace Kv.Operator.Tests.Reconciling;
 

@@ -1,6 +1,6 @@
 using System.Net;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Members;
 
 namespace Kv.Operator.Tests.Reconciling;

@@ -1,3 +1,4 @@
+using Kv.Operator.Objects;
 using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Tests.Reconciling;

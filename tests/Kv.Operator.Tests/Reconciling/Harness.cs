@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
@@ -239,7 +239,7 @@ public sealed class Harness : IDisposable
 
     public void Dispose() => Api.Dispose();
 
-    private bool IsOurs(IKubernetesObject<V1ObjectMeta> entity) =>
+    private bool IsOurs(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
         entity.GetAnnotation(Names.ClusterUid) == Invariants.ClusterUid;
 
     private static bool IsUpdated(ClusterLayout layout, V1Pod[] pods)

@@ -1,6 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Reconciling;
 
@@ -48,12 +48,12 @@ public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
         _live.CanGrowAsync(storageClass, stop);
 
     private Task<IReadOnlyList<TEntity>> OfAsync<TEntity>(string cluster)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         Task.FromResult<IReadOnlyList<TEntity>>(
             [.. All<TEntity>().Where(entity => entity.GetLabel(Names.Cluster) == cluster)]);
 
     private List<TEntity> All<TEntity>()
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         if (!IsCut)
             Follow(Math.Max(_arrived, api.Journal.Count - Lag));

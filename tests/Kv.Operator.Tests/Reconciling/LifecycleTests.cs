@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
@@ -332,9 +332,9 @@ public sealed class LifecycleTests : IDisposable
     }
 
     private void CollectGarbage<TEntity>(Action<string> delete)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        HashSet<string> alive = [.. _world.Api.All<IKubernetesObject<V1ObjectMeta>>().Select(each => each.Uid())];
+        HashSet<string> alive = [.. _world.Api.All<k8s.IKubernetesObject<V1ObjectMeta>>().Select(each => each.Uid())];
         foreach (TEntity entity in _world.Api.All<TEntity>())
         {
             if (entity.OwnerReferences() is [var owner] && !alive.Contains(owner.Uid))

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Planning;
 
@@ -21,7 +21,8 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
     /// <summary>All changes in order. A null object marks a deletion.</summary>
     public IReadOnlyList<(string Key, object? Object)> Journal => _journal;
 
-    /// <summary>Returns a reason to reject the creation of an object, or null to allow it.</summary>
+    /// <summary>Returns a reason to reject the creation of an object, or null to allow it. It may add defaults.
+    /// </summary>
     public Func<object, string?> Forbids { get; set; } = _ => null;
 
     /// <summary>Whether the namespace is terminating, so that no objects can be created.</summary>
@@ -39,17 +40,13 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
         _uid = _uid,
     };
 
-    public Uri BaseUri { get; } = new("http://memory");
-
-    public string GetCurrentNamespace() => "default";
-
     /// <summary>All stored objects of a kind. Do not modify them.</summary>
     public IReadOnlyList<TEntity> All<TEntity>()
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> => [.. _objects.Values.OfType<TEntity>()];
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> => [.. _objects.Values.OfType<TEntity>()];
 
     /// <summary>Changes an object as an external client.</summary>
     public void Change<TEntity>(string name, Action<TEntity> change)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         TEntity entity = KubernetesJson.Clone((TEntity)_objects[Key<TEntity>("default", name)]);
         string before = KubernetesJson.Serialize(entity);
@@ -59,16 +56,16 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
     }
 
     public void Add<TEntity>(TEntity entity)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        entity.Metadata.Uid ??= $"uid-{++_uid}";
+        entity.EnsureMetadata().Uid ??= $"uid-{++_uid}";
         entity.Metadata.CreationTimestamp = clock.GetUtcNow().UtcDateTime;
         entity.Metadata.Generation = 1;
         Store(entity);
     }
 
     public void Remove<TEntity>(string name)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         string key = Key<TEntity>("default", name);
         if (_objects.Remove(key))
@@ -77,18 +74,18 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
 
     /// <summary>Marks an object as deleted by an external client.</summary>
     public void MarkDeleted<TEntity>(string name)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         Change<TEntity>(name, entity => entity.Metadata.DeletionTimestamp ??= clock.GetUtcNow().UtcDateTime);
 
     public Task<TEntity?> GetAsync<TEntity>(string name, string? @namespace, CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         Answer(() => fate.Read(Call<TEntity>("get"), () => Find<TEntity>(@namespace, name)));
 
     public Task<KubernetesList<TEntity>> ListPageAsync<TEntity>(
         ListOptions options, CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> => Answer(() => fate.Read(Call<TEntity>("list"), () =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> => Answer(() => fate.Read(Call<TEntity>("list"), () =>
     {
-        var list = new KubernetesList<TEntity>();
+        var list = new KubernetesList<TEntity>([], metadata: new V1ListMeta());
         foreach (TEntity entity in All<TEntity>())
         {
             bool isChosen = options.LabelSelector is not { } selector || selector.Split(',').All(each =>
@@ -101,15 +98,16 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
     }));
 
     public Task<TEntity> CreateAsync<TEntity>(TEntity entity, WriteOptions options, CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> => Answer(() =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> => Answer(() =>
     {
         if (IsEnding)
             throw Ending();
         if (options.DryRun)
         {
-            return Forbids(entity) is { } reason
+            TEntity admitted = KubernetesJson.Clone(entity);
+            return Forbids(admitted) is { } reason
                 ? throw Refusal(HttpStatusCode.Forbidden, StatusReason.Forbidden, reason)
-                : entity;
+                : admitted;
         }
 
         return fate.Write(Call<TEntity>("create", after: entity), () =>
@@ -123,37 +121,16 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
         });
     });
 
-    public Task<TEntity> UpdateAsync<TEntity>(TEntity entity, WriteOptions options, CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> => Answer(() =>
-        fate.Write(
-            Call($"update {options.Subresource}".TrimEnd(), Find<TEntity>(entity.Namespace(), entity.Name()), entity),
-            () => Update(entity, options)));
-
     public Task<TEntity> PatchAsync<TEntity>(
         string name, string? @namespace, V1Patch patch, WriteOptions options, CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> => Answer(() =>
-        fate.Write(Call("apply", Find<TEntity>(@namespace, name)), () =>
-        {
-            if (typeof(TEntity) == Unknown)
-            {
-                throw Refusal(
-                    HttpStatusCode.NotFound, StatusReason.NotFound, "the server could not find the requested resource");
-            }
-
-            TEntity? there = Find<TEntity>(@namespace, name);
-            JsonObject merged = there is null ? [] : KubernetesJson.SerializeToNode(there).AsObject();
-            Merge(merged, patch.Content.AsObject());
-            TEntity entity = Read<TEntity>(merged);
-            if (there is null)
-                Add(entity);
-            else
-                Store(entity);
-            return entity;
-        }));
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> => Answer(() =>
+        patch.Type == V1Patch.PatchType.ApplyPatch
+            ? Apply<TEntity>(name, @namespace, (JsonObject)patch.Content)
+            : Patch<TEntity>(name, @namespace, (JsonObject)patch.Content, options));
 
     public Task<bool> DeleteAsync<TEntity>(
         string name, string? @namespace, V1DeleteOptions options, CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> => Answer(() =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> => Answer(() =>
         fate.Write(Call("delete", Find<TEntity>(@namespace, name)), () =>
         {
             if (Find<TEntity>(@namespace, name) is not { } there)
@@ -170,56 +147,66 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
             return true;
         }));
 
-    public Task<bool> IsServedAsync<TEntity>(CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> => Task.FromResult(true);
-
     public IAsyncEnumerable<(WatchEventType Type, TEntity Entity)> WatchAsync<TEntity>(
         WatchOptions options, CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> => throw new NotSupportedException();
-
-    public Task<V1Scale> GetScaleAsync<TEntity>(string name, string? @namespace, CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> => throw new NotSupportedException();
-
-    public Task<V1Scale> UpdateScaleAsync<TEntity>(V1Scale scale, CancellationToken cancellationToken)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> => throw new NotSupportedException();
-
-    public Task<Stream> ReadLogAsync(
-        string pod, string @namespace, PodLogOptions options, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
-
-    public Task EvictAsync(V1Eviction eviction, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> => throw new NotSupportedException();
 
     public void Dispose()
     {
     }
 
-    private TEntity Update<TEntity>(TEntity entity, WriteOptions options)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+    private TEntity Apply<TEntity>(string name, string? @namespace, JsonObject fields)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
+        fate.Write(Call("apply", Find<TEntity>(@namespace, name)), () =>
+        {
+            if (typeof(TEntity) == Unknown)
+            {
+                throw Refusal(
+                    HttpStatusCode.NotFound, StatusReason.NotFound, "the server could not find the requested resource");
+            }
+
+            TEntity? there = Find<TEntity>(@namespace, name);
+            JsonObject merged = there is null ? [] : KubernetesJson.SerializeToNode(there).AsObject();
+            Merge(merged, fields);
+            TEntity entity = Read<TEntity>(merged);
+            if (there is null)
+                Add(entity);
+            else
+                Store(entity);
+            return entity;
+        });
+
+    private TEntity Patch<TEntity>(string name, string? @namespace, JsonObject patch, WriteOptions options)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        TEntity there = Find<TEntity>(entity.Namespace(), entity.Name())
-            ?? throw Refusal(HttpStatusCode.NotFound, StatusReason.NotFound, $"{entity.Name()} not found");
-        if (entity.ResourceVersion() is { } version && version != there.ResourceVersion())
+        if (_objects.GetValueOrDefault(Key<TEntity>(@namespace, name)) is not TEntity there)
+            throw Refusal(HttpStatusCode.NotFound, StatusReason.NotFound, $"{name} not found");
+        JsonObject merged = KubernetesJson.SerializeToNode(there).AsObject();
+        Merge(merged, patch.Where(part => part.Key == "status" == (options.Subresource == "status")));
+        TEntity changed = Read<TEntity>(merged);
+        changed.Metadata.ResourceVersion = (string?)patch["metadata"]?["resourceVersion"]
+            ?? throw new UnsafeActionException($"The patch of {name} has no resource version.");
+        return fate.Write(Call($"update {options.Subresource}".TrimEnd(), there, changed), () => Update(changed));
+    }
+
+    private TEntity Update<TEntity>(TEntity changed)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
+    {
+        if (_objects.GetValueOrDefault(Key<TEntity>(changed.Namespace(), changed.Name())) is not TEntity there)
+            throw Refusal(HttpStatusCode.NotFound, StatusReason.NotFound, $"{changed.Name()} not found");
+        if (changed.ResourceVersion() != there.ResourceVersion())
             throw Refusal(HttpStatusCode.Conflict, StatusReason.Conflict, "the object has been modified");
 
-        JsonObject before = KubernetesJson.SerializeToNode(there).AsObject();
-        JsonObject after = KubernetesJson.SerializeToNode(entity).AsObject();
-        JsonObject from = options.Subresource == "status" ? before : after;
-        JsonObject status = options.Subresource == "status" ? after : before;
-        JsonObject stored = from.DeepClone().AsObject();
-        if (status["status"] is { } part)
-            stored["status"] = part.DeepClone();
-        TEntity changed = Read<TEntity>(stored);
         bool isEnded = changed.DeletionTimestamp() is not null && changed.Metadata.Finalizers is not { Count: > 0 };
         if (isEnded && changed is not (V1Pod or V1PersistentVolumeClaim))
-            Remove<TEntity>(entity.Name());
+            Remove<TEntity>(changed.Name());
         else
             Store(changed);
         return changed;
     }
 
     private void Store<TEntity>(TEntity entity)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         string key = Key<TEntity>(entity.Namespace(), entity.Name());
         entity.Metadata.ResourceVersion = $"{++_version}";
@@ -235,7 +222,7 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
     }
 
     private TEntity? Find<TEntity>(string? @namespace, string name)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         _objects.TryGetValue(Key<TEntity>(@namespace, name), out object? there)
             ? KubernetesJson.Clone((TEntity)there)
             : null;
@@ -246,14 +233,16 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
 
     private static string Key<TEntity>(string? @namespace, string name) => $"{Prefix<TEntity>()}{@namespace}/{name}";
 
-    private static void Merge(JsonObject into, JsonObject from)
+    private static void Merge(JsonObject into, IEnumerable<KeyValuePair<string, JsonNode?>> from)
     {
         foreach ((string key, JsonNode? value) in from)
         {
             if (value is JsonObject deeper && into[key] is JsonObject there)
                 Merge(there, deeper);
+            else if (value is null)
+                into.Remove(key);
             else
-                into[key] = value?.DeepClone();
+                into[key] = value.DeepClone();
         }
     }
 

@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Testing;
@@ -19,7 +19,7 @@ public sealed class ReconcilerTests
         Assert.Equal(["demo-0", "demo-1", "demo-2"], harness.Api.All<V1Pod>().Select(pod => pod.Name()));
         Assert.All(harness.Api.All<V1Pod>(), pod => Assert.Equal("true", pod.GetLabel(Names.Serving)));
         Assert.Equal(["demo", "demo-peers"], harness.Api.All<V1Service>().Select(service => service.Name()));
-        Assert.Equal(2, harness.Api.All<V1PodDisruptionBudget>().Single().Spec.MinAvailable!.Number);
+        Assert.Equal(2, harness.Api.All<V1PodDisruptionBudget>().Single().Spec.MinAvailable!.ToInt());
         KvClusterStatus status = harness.Cluster!.Status;
         Assert.Equal("c1", status.ClusterId);
         Assert.Equal(3, status.ReadyReplicas);

@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
@@ -25,7 +25,7 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
         RefuseForeign(call);
         switch (call.What.Split(' ')[0], call.Before, call.After)
         {
-            case ("create", _, IKubernetesObject<V1ObjectMeta> made):
+            case ("create", _, k8s.IKubernetesObject<V1ObjectMeta> made):
                 OnCreate(made);
                 break;
             case ("delete", V1Pod pod, _):
@@ -49,12 +49,12 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
 
     private bool IsDeleting => api.All<V1KvCluster>().Any(cluster => cluster.DeletionTimestamp() is not null);
 
-    private bool IsOurs(IKubernetesObject<V1ObjectMeta> entity) =>
+    private bool IsOurs(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
         entity.GetAnnotation(Names.ClusterUid) == ClusterUid;
 
     private void RefuseForeign(Call call)
     {
-        bool isForeign = call.Before is IKubernetesObject<V1ObjectMeta> there and not V1KvCluster && !IsOurs(there) &&
+        bool isForeign = call.Before is k8s.IKubernetesObject<V1ObjectMeta> there and not V1KvCluster && !IsOurs(there) &&
             !call.What.StartsWith("create", StringComparison.Ordinal);
         bool isResumed = call is { Before: V1PersistentVolumeClaim old, After: V1PersistentVolumeClaim taken } &&
             IsOurs(taken) && old.GetAnnotation(Names.ClusterUid) is not null &&
@@ -62,7 +62,7 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
         Demand(!isForeign || isResumed, $"{call.What} of what is not ours");
     }
 
-    private void OnCreate(IKubernetesObject<V1ObjectMeta> made)
+    private void OnCreate(k8s.IKubernetesObject<V1ObjectMeta> made)
     {
         bool isThere = made switch
         {

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 

@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Planning;
@@ -382,7 +382,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
         api.All<V1PersistentVolumeClaim>().All(claim => claim.Name() == $"data-{pod.Name()}" || !IsSame(claim, pod) ||
             claim.GetLabel(Names.Retained) == "true" || claim.DeletionTimestamp() is not null);
 
-    private static bool IsSame(IKubernetesObject<V1ObjectMeta> one, V1Pod other) =>
+    private static bool IsSame(k8s.IKubernetesObject<V1ObjectMeta> one, V1Pod other) =>
         one.GetAnnotation(Names.ClusterUid) == other.GetAnnotation(Names.ClusterUid);
 
     private void Elect()

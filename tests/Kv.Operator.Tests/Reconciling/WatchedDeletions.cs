@@ -1,6 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Informers;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Reconciling;
@@ -42,7 +42,7 @@ internal sealed class WatchedDeletions(MemoryApi api, ISnapshotEvents events, Ti
     }
 
     private void Report<TEntity>(TEntity? last)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         if (last is not null)
             Watch.Observe(new EntityChange<TEntity>(WatchEventType.Deleted, last, last) { IsTombstone = MissesEvents });

@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Informers;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Members;
 using Microsoft.Extensions.Logging.Abstractions;
 

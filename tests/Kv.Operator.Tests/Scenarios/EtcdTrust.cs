@@ -1,6 +1,7 @@
 using System.Text;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Members;
 using Kv.Testing;
 
@@ -62,7 +63,7 @@ internal sealed class EtcdTrust
         if (there is null)
             await site.Client.CreateAsync(secret);
         else
-            await site.Client.UpdateAsync(secret);
+            await site.Client.PatchAsync(there, MergePatches.Of(secret));
     }
 
     // Sandbox processes connect from 127.0.0.1 regardless of their listen address, and both etcd and kv-node check a

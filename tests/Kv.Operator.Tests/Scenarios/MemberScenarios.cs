@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Testing;
 using static System.StringComparison;

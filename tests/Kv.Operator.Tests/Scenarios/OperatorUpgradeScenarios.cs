@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Grpc.Core;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Admission;
 using Kv.Operator.Trust;

@@ -1,7 +1,7 @@
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
-using Kv.Kubernetes.Models;
+using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Tests.RealNodes;

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Grpc.Core;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Tests.RealNodes;

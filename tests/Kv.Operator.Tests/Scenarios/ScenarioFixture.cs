@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.RealNodes;
@@ -200,7 +201,7 @@ public sealed class ScenarioFixture : IAsyncLifetime
             await Kubectl.RunAsync("apply", "--server-side", "-f", Path.Combine(home, "crds"));
             if (IsForeign)
                 await Kubectl.RunAsync("wait", "--for=condition=Established", "-f", Path.Combine(home, "crds"));
-            return IsOutOfReach ? kubeconfig : await WriteAccountAsync(home);
+            return IsOutOfReach ? kubeconfig : await WriteAccountAsync();
         }
         finally
         {
@@ -216,9 +217,9 @@ public sealed class ScenarioFixture : IAsyncLifetime
     }
 
     /// <summary>Sets up an account with exactly the operator's RBAC rules.</summary>
-    private async Task<string> WriteAccountAsync(string home)
+    private async Task<string> WriteAccountAsync()
     {
-        string manifest = await File.ReadAllTextAsync(Path.Combine(home, "Manifests", "operator.yaml"));
+        string manifest = OperatorManifest.Read();
         IEnumerable<string> rights = manifest.Split("\n---\n")
             .Where(each => !each.Contains("kind: Pod", StringComparison.Ordinal));
         await Kubectl.RunWithAsync(string.Join("\n---\n", rights), "apply", "--server-side", "-f", "-");

@@ -1,9 +1,9 @@
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.RealNodes;

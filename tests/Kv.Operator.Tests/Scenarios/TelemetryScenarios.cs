@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;

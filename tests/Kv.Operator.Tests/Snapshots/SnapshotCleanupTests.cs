@@ -1,6 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
@@ -23,7 +23,7 @@ public sealed class SnapshotCleanupTests : IAsyncLifetime
         await _world.StepAsync();
 
         Assert.Empty(_world.Kept);
-        Assert.DoesNotContain(_world.Api.All<V1Job>(), job => job.OwnerReferences().Count == 0);
+        Assert.DoesNotContain(_world.Api.All<V1Job>(), job => job.OwnerReferences() is null or []);
         Assert.Matches("^SnapshotDeleted ", _world.Events[^1]);
     }
 
@@ -117,7 +117,7 @@ public sealed class SnapshotCleanupTests : IAsyncLifetime
     }
 
     private async Task MustOutliveAsync<TParent>(bool isRecreated, string reason)
-        where TParent : class, IKubernetesObject<V1ObjectMeta>
+        where TParent : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         TParent parent = KubernetesJson.Clone(_world.Api.All<TParent>()[^1]);
         if (isRecreated)
@@ -126,9 +126,10 @@ public sealed class SnapshotCleanupTests : IAsyncLifetime
         }
         else
         {
-            parent.Metadata.Finalizers = ["kubernetes"];
-            parent.Metadata.DeletionTimestamp = _world.Clock.GetUtcNow().UtcDateTime;
-            await _world.Api.UpdateAsync(parent);
+            var ending = KubernetesJson.Clone(parent);
+            ending.Metadata.Finalizers = ["kubernetes"];
+            ending.Metadata.DeletionTimestamp = _world.Clock.GetUtcNow().UtcDateTime;
+            await _world.Api.PatchAsync(parent, ending);
         }
 
         await MustKeepFileAsync($"^SnapshotRetained .*{reason}");

@@ -1,5 +1,5 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
@@ -234,7 +234,7 @@ internal sealed class SnapshotHarness : IDisposable
     private sealed class Listener(List<string> heard) : ISnapshotEvents
     {
         public void Publish(
-            IKubernetesObject<V1ObjectMeta> about, bool isWarning, string reason, string message) =>
+            k8s.IKubernetesObject<V1ObjectMeta> about, bool isWarning, string reason, string message) =>
             heard.Add($"{reason} {message}");
     }
 }

@@ -1,6 +1,7 @@
+using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;

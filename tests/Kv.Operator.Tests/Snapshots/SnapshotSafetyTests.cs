@@ -1,5 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Tests.Snapshots;

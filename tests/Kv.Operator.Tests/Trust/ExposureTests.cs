@@ -1,6 +1,6 @@
+using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Reconciling;

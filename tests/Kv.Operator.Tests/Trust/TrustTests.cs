@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
@@ -43,8 +43,8 @@ public sealed class TrustTests : IDisposable
         _api.Add(new V1Service
         {
             Metadata = layout.OwnedMetadata(layout.ClientService),
-            Spec = { ClusterIP = "10.96.0.7" },
-            Status = { LoadBalancer = new() { Ingress = [new() { Hostname = "lb.example" }] } },
+            Spec = new() { ClusterIP = "10.96.0.7" },
+            Status = new() { LoadBalancer = new() { Ingress = [new() { Hostname = "lb.example" }] } },
         });
 
         using var leaf = X509Certificate2.CreateFromPem((await PrepareAsync(layout))!.Certificate);

@@ -184,8 +184,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         var applier = new Applier(cluster.Client, "kv-sandbox");
         foreach (string definition in Directory.EnumerateFiles(Path.Combine(Home, "crds"), "*.yaml").Order())
             await applier.ApplyAsync(await File.ReadAllTextAsync(definition, stop), stop);
-        await applier.ApplyAsync(await File.ReadAllTextAsync(Path.Combine(Home, "Manifests", "operator.yaml"), stop),
-            stop);
+        await applier.ApplyAsync(OperatorManifest.Read(), stop);
         IReadOnlyList<JsonObject> applied = await applier.ApplyAsync(manifest, stop);
         var progress = new Progress(console, cluster, begun);
         await progress.UntilReadyAsync(applied, Patience, stop);

@@ -10,26 +10,7 @@ metadata: { name: kv-operator, namespace: kv-operator }
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: { name: kv-operator }
-rules:
-- { apiGroups: [kvoperator.io], resources: [kvclusters], verbs: [get, list, watch, create, update, patch] }
-- { apiGroups: [kvoperator.io], resources: [kvclusters/status, kvclusters/finalizers], verbs: [update] }
-- { apiGroups: [kvoperator.io], resources: [kvsnapshots], verbs: [get, list, watch, create, update, delete] }
-- { apiGroups: [kvoperator.io], resources: [kvsnapshots/status, kvsnapshots/finalizers], verbs: [update] }
-- { apiGroups: [batch], resources: [jobs], verbs: [get, list, watch, create, delete] }
-- { apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [get, list, watch, create, update, delete] }
-- { apiGroups: [""], resources: [secrets], verbs: [get, create, update] }
-- { apiGroups: [""], resources: [services], verbs: [get, list, watch, create, patch] }
-- { apiGroups: [""], resources: [nodes], verbs: [get, list] }
-- { apiGroups: [""], resources: [persistentvolumes], verbs: [get] }
-- { apiGroups: [""], resources: [events], verbs: [list] }
-- { apiGroups: [events.k8s.io], resources: [events], verbs: [create, patch] }
-- { apiGroups: [cert-manager.io], resources: [certificates], verbs: [get, create, patch] }
-- { apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, watch, create, patch, delete] }
-- { apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, create, patch, delete] }
-- { apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [get, list] }
-- { apiGroups: [""], resources: [namespaces], verbs: [get] }
-- { apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get] }
-- { apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update] }
+rules: [] # OperatorManifest inserts the chart's files/rules.yaml.
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

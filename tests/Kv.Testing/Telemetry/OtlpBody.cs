@@ -29,6 +29,9 @@ public sealed record CollectedPoint(
     double Value,
     IReadOnlyDictionary<string, string> Resource)
 {
+    /// <summary>"gauge", "sum", "monotonic sum" or "histogram".</summary>
+    public string Type { get; init; } = "";
+
     /// <summary>Null unless it is a histogram.</summary>
     public CollectedHistogram? Histogram { get; init; }
 }
@@ -56,7 +59,14 @@ public static class OtlpBody
         from field in OtlpField.ReadAll(metric)
         where field.Number is 5 or 7 or 9 // gauge, sum, histogram
         from point in Parts(field.Bytes, 1)
-        select Point(Part(metric, 1), point, field.Number == 9, resource);
+        select Point(Part(metric, 1), point, field.Number == 9, resource) with { Type = TypeOf(field) };
+
+    private static string TypeOf(OtlpField data) => data.Number switch
+    {
+        5 => "gauge",
+        9 => "histogram",
+        _ => OtlpField.ReadAll(data.Bytes).Any(field => field is { Number: 3, Scalar: 1 }) ? "monotonic sum" : "sum",
+    };
 
     private static CollectedSpan Span(IReadOnlyList<OtlpField> fields, IReadOnlyDictionary<string, string> resource)
     {

@@ -1,6 +1,0 @@
-namespace Kv.Kubernetes;
-
-public interface IItems<TItem>
-{
-    IList<TItem> Items { get; set; }
-}

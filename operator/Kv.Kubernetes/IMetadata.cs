@@ -1,6 +1,0 @@
-namespace Kv.Kubernetes;
-
-public interface IMetadata<TMetadata>
-{
-    TMetadata Metadata { get; set; }
-}

@@ -1,0 +1,200 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
+using Kv.Kubernetes.Configuration;
+using Kv.Kubernetes.Events;
+using Kv.Kubernetes.Hosting;
+using Kv.Kubernetes.Informers;
+using Kv.Kubernetes.LeaderElection;
+using Kv.Kubernetes.Metrics;
+using Kv.Kubernetes.Reconciliation;
+using Kv.Operator.Api;
+using Kv.Operator.Members;
+using Kv.Operator.Objects;
+using Kv.Operator.Pages;
+using Kv.Operator.Planning;
+using Kv.Operator.Reconciling;
+using Kv.Operator.Snapshots;
+using Kv.Operator.Trust;
+using Kv.Telemetry;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Kv.Operator.Hosting;
+
+/// <summary>Builds the operator's host: logging, services and HTTP endpoints.</summary>
+internal static class OperatorHost
+{
+    private const string Name = "kv-operator";
+
+    public static WebApplication Build(OperatorOptions options, TelemetrySettings telemetry)
+    {
+        // The empty builder reads no appsettings.json and no ASPNETCORE_ variables, so only the flags apply.
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        {
+            kestrel.AddServerHeader = false;
+            kestrel.Listen(options.HealthAddress);
+            if (!options.MetricsAddress.Equals(options.HealthAddress))
+                kestrel.Listen(options.MetricsAddress);
+        });
+        if (options.LogsJson)
+            builder.Logging.AddJsonConsole(console => console.UseUtcTimestamp = true);
+        else
+            builder.Logging.AddSimpleConsole(console => console.SingleLine = true);
+        builder.Logging
+            .AddFilter("Microsoft", LogLevel.Error)
+            .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None); // Program logs why the host has stopped.
+
+        // Hosted services start in this order and stop in reverse, so the export sees every measurement.
+        if (telemetry.IsOn)
+            OperatorTelemetry.AddTo(builder, telemetry);
+        builder.Services
+            .AddSingleton(Options.Create(options))
+            .AddSingleton(TimeProvider.System)
+            .AddSingleton(services => services.Get<ILoggerFactory>().CreateLogger("Kv.Operator"))
+            .AddKubernetes(options)
+            .AddReconcilers(options)
+            .AddSingleton<OperatorService>()
+            .AddHostedService(services => services.Get<OperatorService>());
+        return builder.Build();
+    }
+
+    /// <summary>Health and metrics can have different ports, so that metrics need not be exposed.</summary>
+    public static void UseOperatorEndpoints(this WebApplication app)
+    {
+        OperatorOptions options = app.Services.Get<IOptions<OperatorOptions>>().Value;
+        var runtime = app.Services.Get<OperatorRuntime>();
+        app.UseWhen(IsOn(options.HealthAddress), health =>
+            health.UseChecks("/healthz", runtime.Live).UseChecks("/readyz", runtime.Ready));
+        app.UseWhen(IsOn(options.MetricsAddress), metrics => metrics.UseMetrics(app.Services.Get<RuntimeMetrics>()));
+        if (options.HasStatusPage)
+        {
+            StatusPage page = CreateStatusPage(
+                runtime, app.Services.Get<EventRecorder>(), options, app.Lifetime.ApplicationStopping);
+            app.UseWhen(IsOn(options.MetricsAddress), pages =>
+                pages.UsePage("/", page.ShowAsync).UsePage("/events", page.StreamEventsAsync));
+        }
+
+        app.Run(context =>
+        {
+            context.Response.StatusCode = StatusCodes.Status404NotFound;
+            context.Response.ContentType = "text/plain";
+            return context.Response.WriteAsync("Not found. Try /healthz, /readyz or /metrics.\n");
+        });
+    }
+
+    // With port 0 the two listeners cannot be distinguished, so both serve every path.
+    private static Func<HttpContext, bool> IsOn(IPEndPoint address) =>
+        context => address.Port == 0 || context.Connection.LocalPort == address.Port;
+
+    private static IServiceCollection AddKubernetes(this IServiceCollection all, OperatorOptions options) => all
+        .AddSingleton(_ => options.KubeConfig.Length == 0
+            ? KubernetesClientConfiguration.BuildDefaultConfig()
+            : KubernetesClientConfiguration.BuildConfigFromConfigFile(options.KubeConfig))
+        .AddSingleton<RuntimeMetrics>()
+        .AddSingleton<IKubernetesClient>(services => new KubernetesClient(
+            services.Get<KubernetesClientConfiguration>() with
+            {
+                QueriesPerSecond = options.QueriesPerSecond,
+                Burst = options.Burst,
+            },
+            services.Get<RuntimeMetrics>()))
+        .AddSingleton(services => new EventRecorder(
+            services.Get<IKubernetesClient>(),
+            $"{Names.Group}/{Name}",
+            Environment.MachineName,
+            services.Get<ILogger>()))
+        .AddSingleton(services => SettingsOf(options, services.Get<KubernetesClientConfiguration>()))
+        .AddSingleton<OperatorRuntime>();
+
+    private static IServiceCollection AddReconcilers(this IServiceCollection all, OperatorOptions options) => all
+        .AddSingleton(services =>
+            options.Defaults with { OperatorNamespace = services.Get<KubernetesClientConfiguration>().Namespace })
+        .AddSingleton<IClusterEvents, RecordedEvents>()
+        .AddSingleton<ISnapshotEvents, RecordedEvents>()
+        .AddSingleton<MemberChannels>()
+        .AddSingleton<IMemberClient, GrpcMemberClient>()
+        .AddSingleton<DeletionWatch>()
+        .AddSingleton<LiveObjects>()
+        .AddSingleton(services => new CachedObjects(
+            services.Get<OperatorRuntime>(), options.Namespaces, services.Get<LiveObjects>(), TimeProvider.System))
+        .AddSingleton(services => new CertificateManager(services.Get<IKubernetesClient>(), TimeProvider.System)
+        {
+            Settling = options.TrustSettling,
+        })
+        .AddSingleton(services => new ClusterReconciler(
+            services.Get<IKubernetesClient>(),
+            services.Get<CachedObjects>(),
+            services.Get<IMemberClient>(),
+            services.Get<CertificateManager>(),
+            services.Get<IClusterEvents>(),
+            services.Get<OperatorDefaults>(),
+            TimeProvider.System)
+        {
+            Times = new PlanTimeouts { RollDeadline = options.RollDeadline },
+            Deletions = services.Get<DeletionWatch>(),
+        })
+        .AddSingleton(services => new SnapshotReconciler(
+            services.Get<IKubernetesClient>(), services.Get<ISnapshotEvents>(), options.Defaults, TimeProvider.System)
+        {
+            Deletions = services.Get<DeletionWatch>(),
+        })
+        .AddSingleton<ScheduleReconciler>()
+        .AddSingleton<KvClusterController>()
+        .AddSingleton<KvSnapshotController>()
+        .AddSingleton<SnapshotScheduleController>()
+        .AddSingleton<DeletionController>();
+
+    private static T Get<T>(this IServiceProvider services)
+        where T : notnull => services.GetRequiredService<T>();
+
+    private static StatusPage CreateStatusPage(
+        OperatorRuntime runtime, EventRecorder recorder, OperatorOptions options, CancellationToken stop)
+    {
+        var followed = new InformerOptions { Namespaces = options.Namespaces };
+        var clusters = runtime.GetInformer<V1KvCluster>(followed);
+        var snapshots = runtime.GetInformer<V1KvSnapshot>(followed);
+        var events = new RecentEvents();
+        var page = new StatusPage(
+            () => new PageData
+            {
+                Clusters = clusters.List(),
+                Snapshots = snapshots.List(),
+                Events = events.List(),
+                Namespaces = options.Namespaces,
+                DefaultVersion = options.Defaults.DefaultVersion,
+                Leads = runtime.Working.IsCompleted,
+                AreCachesFilled = clusters.Synced.IsCompleted && snapshots.Synced.IsCompleted,
+                Trouble = runtime.Live.Run() is { IsHealthy: false, Report: var report } ? report : null,
+            },
+            TimeProvider.System,
+            stop);
+        recorder.Published += events.Add;
+        recorder.Published += _ => page.OnChange();
+        clusters.OnChange(_ => page.OnChange());
+        snapshots.OnChange(_ => page.OnChange());
+        return page;
+    }
+
+    private static OperatorSettings SettingsOf(OperatorOptions options, KubernetesClientConfiguration configuration) =>
+        new()
+        {
+            Name = Name,
+            LeaderElection = options.ElectsLeader
+                ? new LeaderElectionConfig
+                {
+                    LeaseName = Name,
+                    LeaseNamespace = options.LeaseNamespace.Length > 0
+                        ? options.LeaseNamespace
+                        : configuration.Namespace,
+                }
+                : null,
+        };
+}

@@ -1,0 +1,106 @@
+using System.Runtime.CompilerServices;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
+using Kv.Kubernetes.Configuration;
+using Kv.Kubernetes.Events;
+using Kv.Kubernetes.Hosting;
+using Kv.Kubernetes.Informers;
+using Kv.Kubernetes.LeaderElection;
+using Kv.Kubernetes.Metrics;
+using Kv.Kubernetes.Reconciliation;
+using Kv.Operator.Api;
+using Kv.Operator.Members;
+using Kv.Operator.Pages;
+using Kv.Operator.Planning;
+using Kv.Operator.Reconciling;
+using Kv.Operator.Snapshots;
+using Kv.Operator.Trust;
+using Kv.Telemetry;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Kv.Operator.Hosting;
+
+/// <summary>Runs the controllers for as long as the host runs. If it fails, for example because another replica has
+/// taken the lease, the host stops.</summary>
+internal sealed class OperatorService(
+    IServiceProvider services,
+    IOptions<OperatorOptions> options,
+    OperatorRuntime runtime,
+    IHostApplicationLifetime lifetime,
+    ILogger logger) : BackgroundService
+{
+    private readonly InformerOptions _followed = new() { Namespaces = options.Value.Namespaces };
+
+    /// <summary>Adds the controllers before the HTTP server starts, so that readiness covers all their caches.
+    /// </summary>
+    public override Task StartAsync(CancellationToken cancellationToken)
+    {
+        AddClusters();
+        AddSnapshots();
+        _ = services.GetRequiredService<DeletionController>(); // It adds itself to the runtime.
+        _ = new ClusterMetrics(
+            services.GetRequiredService<RuntimeMetrics>().Meter,
+            runtime.GetInformer<V1KvCluster>(_followed).List,
+            runtime.GetInformer<V1KvSnapshot>(_followed).List);
+        return base.StartAsync(cancellationToken);
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        // A process that cannot open its ports must not take the lease.
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var registered = lifetime.ApplicationStarted.Register(started.SetResult);
+        await started.Task.WaitAsync(stoppingToken);
+
+        string namespaces = _followed.Namespaces.Count == 0 ? "all" : string.Join(',', _followed.Namespaces);
+        Log.Started(logger, options.Value.Defaults.DefaultVersion, namespaces);
+        using var electionClient = ActivatorUtilities.CreateInstance<KubernetesClient>(services);
+
+        // The stopping token is cancelled only after the HTTP server has stopped, which a slow client can delay.
+        await runtime.RunAsync(electionClient, lifetime.ApplicationStopping);
+    }
+
+    private void AddClusters()
+    {
+        var cached = services.GetRequiredService<CachedObjects>();
+        var client = services.GetRequiredService<IKubernetesClient>();
+        var controller = services.GetRequiredService<KvClusterController>();
+        var how = new ControllerOptions
+        {
+            Name = "kvcluster",
+            Workers = options.Value.Workers,
+            AutoAttachFinalizers = false,
+            ReconcileMax = TimeSpan.FromMinutes(6), // defragmenting a large database is slow
+            Informer = cached.Clusters,
+        };
+        runtime.AddController(controller, how, builder => builder
+            .AddFinalizer(Names.Finalizer, new UninstallGuard(client, controller))
+            .Watches<V1Pod>(cached.Parts, CachedObjects.ClusterOf)
+            .Watches<V1PersistentVolumeClaim>(cached.Parts, CachedObjects.ClusterOf)
+            .Watches<V1Service>(cached.PresentParts, CachedObjects.ClusterOf)
+            .Watches<V1PodDisruptionBudget>(cached.PresentParts, CachedObjects.ClusterOf));
+    }
+
+    private void AddSnapshots()
+    {
+        var snapshots = services.GetRequiredService<KvSnapshotController>();
+        var how = new ControllerOptions
+        {
+            Name = "kvsnapshot",
+            AutoAttachFinalizers = false, // most snapshots need no finalizer
+            Informer = _followed,
+        };
+        runtime.AddController(snapshots, how, builder => builder
+            .AddFinalizer(SnapshotNames.Finalizer, snapshots)
+            .Owns<V1Job>(_followed with { LabelSelector = SnapshotNames.JobLabel }));
+
+        var schedules = services.GetRequiredService<SnapshotScheduleController>();
+        how = new ControllerOptions { Name = "snapshotschedule", AutoAttachFinalizers = false, Informer = _followed };
+        runtime.AddController(schedules, how, builder => builder
+            .Watches<V1KvSnapshot>(_followed, SnapshotScheduleController.ClusterOf));
+    }
+}

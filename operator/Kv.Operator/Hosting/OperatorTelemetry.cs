@@ -1,0 +1,55 @@
+using Kv.Kubernetes.Metrics;
+using Kv.Kubernetes.Reconciliation;
+using Kv.Telemetry;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Trace;
+
+namespace Kv.Operator.Hosting;
+
+/// <summary>Adds OTLP export to the host. No other class uses OpenTelemetry, so its assemblies are loaded only if
+/// export is enabled.</summary>
+internal sealed class OperatorTelemetry(TracerProvider? traces = null, MeterProvider? metrics = null) : IHostedService
+{
+    public static void AddTo(IHostApplicationBuilder host, TelemetrySettings settings)
+    {
+        host.Configuration.AddEnvironmentVariables(); // The SDK reads some OTEL_ variables itself.
+        var telemetry = host.Services.AddOpenTelemetry();
+        if (settings.Traces is not null)
+        {
+            telemetry.WithTracing().Services.ConfigureOpenTelemetryTracerProvider((services, builder) =>
+                TelemetryExport.Configure(
+                    builder, settings, ReconcileSpan.SourceName, TimeProvider.System, LogLosses(services)));
+        }
+
+        if (settings.Metrics is not null)
+        {
+            telemetry.WithMetrics().Services.ConfigureOpenTelemetryMeterProvider((services, builder) =>
+                TelemetryExport.Configure(
+                    builder, settings, RuntimeMetrics.MeterName, TimeProvider.System, LogLosses(services)));
+        }
+
+        host.Services.AddHostedService<OperatorTelemetry>();
+    }
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Makes the last export while the instruments still exist, without waiting for a hung collector.
+    /// </summary>
+    public Task StopAsync(CancellationToken cancellationToken)
+    {
+        int limit = (int)TelemetryExport.FlushMax.TotalMilliseconds;
+        return Task.WhenAll(
+            Task.Run(() => traces?.Shutdown(limit), CancellationToken.None),
+            Task.Run(() => metrics?.Shutdown(limit), CancellationToken.None));
+    }
+
+    private static Action<string, long> LogLosses(IServiceProvider services)
+    {
+        var logger = services.GetRequiredService<ILogger>();
+        return (what, count) => Log.LostTelemetry(logger, count, what);
+    }
+}

@@ -1,0 +1,29 @@
+using Kv.Operator.Members;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Trust;
+
+/// <summary>Manages a cluster's certificates.</summary>
+public interface ICertificateManager
+{
+    /// <summary>Issues or renews certificates as needed, and returns their state.</summary>
+    /// <exception cref="ObstacleException">A conflicting Secret exists, or a Secret named in the spec is unusable.
+    /// </exception>
+    /// <exception cref="CertificatePendingException">An external issuer has not issued a certificate yet.</exception>
+    Task<ClusterCertificates> PrepareAsync(ClusterLayout layout, bool mayChange, CancellationToken stop);
+}
+
+/// <summary>The state of a cluster's certificates.</summary>
+/// <param name="Trust">The operator's TLS credentials for calling members; null without client TLS or until they are
+/// issued.</param>
+/// <param name="EndsAt">The earliest expiry time; null without certificates.</param>
+public sealed record ClusterCertificates(TlsCredentials? Trust, DateTimeOffset? EndsAt)
+{
+    public static ClusterCertificates None { get; } = new(null, null);
+
+    /// <summary>The step of a CA rotation; empty if there is none, null if that is not known.</summary>
+    public string? Rotation { get; init; }
+}
+
+/// <summary>A requested certificate has not been issued yet. The message is appended to "Waiting for".</summary>
+public sealed class CertificatePendingException(string message) : Exception(message);

@@ -1,0 +1,167 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Net;
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
+using Kv.Operator.Tests.Kubernetes;
+using Kv.Operator.Tests.Scenarios;
+using Kv.Sandbox.ApiServer.Storage;
+using Kv.Testing;
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Operator.Tests.Hosting;
+
+/// <summary>Runs the operator process against a scripted API server.</summary>
+public sealed partial class HostTests : IAsyncLifetime
+{
+    private const string Leases = "/apis/coordination.k8s.io/v1/namespaces/n/leases";
+    private const string Clusters = "/apis/kvoperator.io/v1/kvclusters";
+
+    /// <summary>A cluster for which every per-cluster metric has a series.</summary>
+    private const string ClusterList = """
+        {"metadata":{"resourceVersion":"1"},"items":[{
+          "metadata":{"name":"demo","namespace":"n","uid":"u","resourceVersion":"1"},"spec":{"paused":true},
+          "status":{"certificatesExpireAt":"2030-01-01T00:00:00Z","snapshots":{"lastSuccess":"2026-01-01T00:00:00Z"},
+            "conditions":[{"type":"Degraded","status":"True","reason":"A"},
+              {"type":"Available","status":"False","reason":"B"},{"type":"BackupReady","status":"False","reason":"C"}]}}]}
+        """;
+
+    private static readonly string[] OtherLists =
+    [
+        "/apis/kvoperator.io/v1/kvsnapshots", "/api/v1/pods", "/api/v1/persistentvolumeclaims", "/api/v1/services",
+        "/apis/policy/v1/poddisruptionbudgets", "/apis/batch/v1/jobs",
+    ];
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private readonly TempDirectory _folder = new();
+    private readonly HttpClient _http = new();
+    private readonly string _metrics = $"127.0.0.1:{StoreNode.FreePort(IPAddress.Loopback)}";
+    private FakeApiServer _server = null!;
+    private Process? _process;
+    private Task<string> _output = null!;
+
+    /// <summary>Dashboards and alerts depend on every line of the expected file, so lines may only be added.</summary>
+    [Fact]
+    public async Task Metrics_keep_their_names_types_labels_and_buckets()
+    {
+        await using var collector = OtlpCollector.Start();
+        await StartAsync(collector.Url.ToString());
+        string[] expected = await File.ReadAllLinesAsync(ExpectedFile());
+        string[] found = [];
+
+        // A series appears with its first measurement.
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
+        var waited = Stopwatch.StartNew();
+        while (!found.SequenceEqual(expected) && waited.Elapsed < Patience && await timer.WaitForNextTickAsync())
+        {
+            IEnumerable<string> exported = collector.Points.Select(point =>
+                Describe($"otlp {point.Metric} {point.Type}", point.Tags.Keys, point.Histogram?.Bounds ?? []));
+            string text = await _http.GetStringAsync($"http://{_metrics}/metrics");
+            found = [.. exported.Union(Describe(text)).Order(StringComparer.Ordinal)];
+        }
+
+        if (Environment.GetEnvironmentVariable("KV_REWRITE") == "1")
+            await File.WriteAllLinesAsync(ExpectedFile(), found);
+        else
+            Assert.Equal(expected, found);
+    }
+
+    [Fact]
+    public async Task On_SIGTERM_it_releases_the_lease_and_does_not_wait_for_a_hung_collector()
+    {
+        _server.On("POST /v1/metrics", Answers.Silence());
+        _server.On("POST /v1/traces", Answers.Silence());
+        await StartAsync(_server.Url.ToString());
+        await _server.RequestAsync("POST /v1/traces");
+        using Stream page = await _http.GetStreamAsync($"http://{_metrics}/events");
+
+        using var signal = Process.Start("sh", ["-c", $"kill -TERM {_process!.Id}"]);
+
+        await _process.WaitForExitAsync().WaitAsync(Patience);
+        Assert.True(_process.ExitCode == 0, await _output);
+        Assert.Contains(_server.Requests, each => each.Body.Contains("Identity\":\"\"", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task If_the_lease_is_lost_it_exits_with_an_error()
+    {
+        await StartAsync(collector: "");
+
+        _server.On($"GET {Leases}/kv-operator", Lease("another"));
+        _server.On($"PATCH {Leases}/kv-operator", Answers.Status(409, "Conflict", "modified"));
+
+        await _process!.WaitForExitAsync().WaitAsync(Patience);
+        Assert.Equal(1, _process.ExitCode);
+        Assert.Contains("Exiting because of an error", await _output, StringComparison.Ordinal);
+    }
+
+    public async ValueTask InitializeAsync()
+    {
+        _server = await FakeApiServer.StartAsync();
+        _server.On(
+            $"GET {Clusters}",
+            Answers.Status(429, "TooManyRequests", "busy", retryAfter: 1),
+            Answers.Json(ClusterList));
+        foreach (string path in OtherLists)
+            _server.On($"GET {path}", Answers.Json("""{"metadata":{"resourceVersion":"1"},"items":[]}"""));
+        foreach (string path in OtherLists.Append(Clusters))
+            _server.On($"WATCH {path}", new WatchFeed().Answer);
+        _server.On($"POST {Leases}", Lease("me"));
+        _server.On($"PATCH {Leases}/kv-operator", Lease("me"));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _process?.Kill();
+        _process?.Dispose();
+        _http.Dispose();
+        _folder.Dispose();
+        await _server.DisposeAsync();
+    }
+
+    private async Task StartAsync(string collector)
+    {
+        await File.WriteAllTextAsync(_folder["kubeconfig"], $$"""
+            current-context: test
+            contexts: [{ name: test, context: { cluster: test, user: test, namespace: "n" } }]
+            clusters: [{ name: test, cluster: { server: "{{_server.Url}}" } }]
+            users: [{ name: test, user: {} }]
+            """);
+        var start = new ProcessStartInfo(
+            Environment.GetEnvironmentVariable("KV_EARLIER_OPERATOR") ?? OperatorRun.Program,
+            ["--kubeconfig", _folder["kubeconfig"], "--metrics-address", _metrics, "--health-address", _metrics])
+        {
+            RedirectStandardOutput = true,
+        };
+        start.Environment["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector;
+        start.Environment["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf";
+        start.Environment["OTEL_EXPORTER_OTLP_TIMEOUT"] = "120000";
+        start.Environment["OTEL_METRIC_EXPORT_INTERVAL"] = start.Environment["OTEL_BSP_SCHEDULE_DELAY"] = "300";
+        _process = Process.Start(start)!;
+        _output = _process.StandardOutput.ReadToEndAsync();
+        await _server.RequestAsync($"POST {Leases}");
+    }
+
+    private static Answer Lease(string holder) => Answers.Json($$"""
+        {"metadata":{"name":"kv-operator","namespace":"n","resourceVersion":"1"},
+         "spec":{"holderIdentity":"{{holder}}"} }
+        """);
+
+    private static IEnumerable<string> Describe(string scraped) =>
+        from family in scraped.Split("# TYPE ").Skip(1)
+        let labels = Label().Matches(family).ToLookup(each => each.Groups[1].Value, each => each.Groups[2].Value)
+        select Describe(
+            $"prometheus {family.Split('\n')[0]}",
+            labels.Select(label => label.Key),
+            labels["le"].Except(["+Inf"]).Select(bound => double.Parse(bound, CultureInfo.InvariantCulture)));
+
+    private static string Describe(string metric, IEnumerable<string> labels, IEnumerable<double> bounds) =>
+        $"{metric} ({string.Join(' ', labels.Order(StringComparer.Ordinal))}) {string.Join(' ', bounds)}".TrimEnd();
+
+    private static string ExpectedFile([CallerFilePath] string test = "") =>
+        Path.Combine(Path.GetDirectoryName(test)!, "metrics.txt");
+
+    [GeneratedRegex(@"(\w+)=""([^""]*)""")]
+    private static partial Regex Label();
+}

@@ -1,0 +1,587 @@
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: demo-peers
+  namespace: default
+  labels:
+    app.kubernetes.io/name: kv-node
+    app.kubernetes.io/instance: demo
+    app.kubernetes.io/managed-by: kv-operator
+    kvoperator.io/cluster: demo
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  ownerReferences:
+  - apiVersion: kvoperator.io/v1
+    kind: KvCluster
+    name: demo
+    uid: "11111111-2222-3333-4444-555555555555"
+    controller: true
+    blockOwnerDeletion: true
+spec:
+  clusterIP: None
+  ports:
+  - name: peer
+    port: 2380
+    protocol: TCP
+    targetPort: peer
+  - name: client
+    port: 2379
+    protocol: TCP
+    targetPort: client
+  - name: metrics
+    port: 2381
+    protocol: TCP
+    targetPort: metrics
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: kv-node
+    kvoperator.io/cluster: demo
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: demo
+  namespace: default
+  labels:
+    app.kubernetes.io/name: kv-node
+    app.kubernetes.io/instance: demo
+    app.kubernetes.io/managed-by: kv-operator
+    kvoperator.io/cluster: demo
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  ownerReferences:
+  - apiVersion: kvoperator.io/v1
+    kind: KvCluster
+    name: demo
+    uid: "11111111-2222-3333-4444-555555555555"
+    controller: true
+    blockOwnerDeletion: true
+spec:
+  ports:
+  - name: client
+    port: 2379
+    protocol: TCP
+    targetPort: client
+  selector:
+    app.kubernetes.io/name: kv-node
+    kvoperator.io/cluster: demo
+    kvoperator.io/serving: "true"
+  type: ClusterIP
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: demo
+  namespace: default
+  labels:
+    app.kubernetes.io/name: kv-node
+    app.kubernetes.io/instance: demo
+    app.kubernetes.io/managed-by: kv-operator
+    kvoperator.io/cluster: demo
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  ownerReferences:
+  - apiVersion: kvoperator.io/v1
+    kind: KvCluster
+    name: demo
+    uid: "11111111-2222-3333-4444-555555555555"
+    controller: true
+    blockOwnerDeletion: true
+spec:
+  minAvailable: 2
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: kv-node
+      kvoperator.io/cluster: demo
+      kvoperator.io/serving: "true"
+  unhealthyPodEvictionPolicy: AlwaysAllow
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: data-demo-0
+  namespace: default
+  labels:
+    app.kubernetes.io/name: kv-node
+    app.kubernetes.io/instance: demo
+    app.kubernetes.io/managed-by: kv-operator
+    kvoperator.io/cluster: demo
+    kvoperator.io/member: demo-0
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+spec:
+  accessModes:
+  - ReadWriteOnce
+  resources:
+    requests:
+      storage: "1.3Gi"
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: demo-0
+  namespace: default
+  labels:
+    app.kubernetes.io/name: kv-node
+    app.kubernetes.io/instance: demo
+    app.kubernetes.io/managed-by: kv-operator
+    kvoperator.io/cluster: demo
+    kvoperator.io/member: demo-0
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    kvoperator.io/template-hash: "172d557fb3ec2d12"
+  ownerReferences:
+  - apiVersion: kvoperator.io/v1
+    kind: KvCluster
+    name: demo
+    uid: "11111111-2222-3333-4444-555555555555"
+    controller: true
+    blockOwnerDeletion: true
+spec:
+  affinity:
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeSelectorTerms:
+        - matchExpressions:
+          - key: disk
+            operator: Exists
+            values: []
+            future: 1
+    podAntiAffinity:
+      preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 5
+        podAffinityTerm:
+          labelSelector:
+            future: true
+          topologyKey: zone
+          future: "<&>"
+    futureAffinity:
+      b:
+      - 1
+      - 2.5
+      a: null
+  automountServiceAccountToken: false
+  containers:
+  - args:
+    - "--name=demo-0"
+    - "--data-dir=/var/lib/kv/data"
+    - "--listen-peer-urls=http://0.0.0.0:2380"
+    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-metrics-urls=http://0.0.0.0:2381"
+    - "--initial-advertise-peer-urls=http://demo-0.demo-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=http://demo-0.demo-peers.default.svc.cluster.local:2379"
+    - "--initial-cluster-token=11111111-2222-3333-4444-555555555555"
+    - "--quota-backend-bytes=1181116007"
+    - "--initial-cluster=demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380"
+    - "--initial-cluster-state=new"
+    - "--data-marker=/tmp/has-data"
+    env:
+    - name: POD_IP
+      valueFrom:
+        fieldRef:
+          fieldPath: status.podIP
+    - name: DOTNET_EnableDiagnostics
+      value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
+    image: "kvoperator/kv-node:3.7.1"
+    imagePullPolicy: IfNotPresent
+    livenessProbe:
+      httpGet:
+        path: /livez
+        port: metrics
+      timeoutSeconds: 5
+      periodSeconds: 5
+      failureThreshold: 6
+    name: kv-node
+    ports:
+    - containerPort: 2379
+      name: client
+    - containerPort: 2380
+      name: peer
+    - containerPort: 2381
+      name: metrics
+    readinessProbe:
+      httpGet:
+        path: /readyz
+        port: metrics
+      timeoutSeconds: 5
+      periodSeconds: 2
+      failureThreshold: 2
+    resources:
+      claims:
+      - name: gpu
+      limits:
+        cpu: "2"
+        memory: "1.5Gi"
+      requests:
+        cpu: "0.5"
+        memory: "1024Mi"
+        ephemeral-storage: "1E9"
+    securityContext:
+      allowPrivilegeEscalation: false
+      capabilities:
+        drop:
+        - ALL
+      readOnlyRootFilesystem: true
+    startupProbe:
+      httpGet:
+        path: /livez
+        port: metrics
+      timeoutSeconds: 5
+      periodSeconds: 1
+      failureThreshold: 900
+    terminationMessagePolicy: FallbackToLogsOnError
+    volumeMounts:
+    - name: data
+      mountPath: /var/lib/kv
+    - name: tmp
+      mountPath: /tmp
+  enableServiceLinks: false
+  hostname: demo-0
+  imagePullSecrets:
+  - name: pull
+  securityContext:
+    fsGroup: 65532
+    fsGroupChangePolicy: OnRootMismatch
+    runAsGroup: 65532
+    runAsNonRoot: true
+    runAsUser: 65532
+    seccompProfile:
+      type: RuntimeDefault
+  subdomain: demo-peers
+  terminationGracePeriodSeconds: 30
+  tolerations:
+  - operator: Exists
+  - effect: NoExecute
+    key: a
+    tolerationSeconds: 0
+    value: ""
+  topologySpreadConstraints:
+  - labelSelector:
+      matchLabels:
+        app.kubernetes.io/name: kv-node
+        kvoperator.io/cluster: demo
+    maxSkew: 1
+    topologyKey: topology.kubernetes.io/zone
+    whenUnsatisfiable: ScheduleAnyway
+  volumes:
+  - name: data
+    persistentVolumeClaim:
+      claimName: data-demo-0
+  - name: tmp
+    emptyDir: {}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: demo-1
+  namespace: default
+  labels:
+    app.kubernetes.io/name: kv-node
+    app.kubernetes.io/instance: demo
+    app.kubernetes.io/managed-by: kv-operator
+    kvoperator.io/cluster: demo
+    kvoperator.io/member: demo-1
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    kvoperator.io/template-hash: "172d557fb3ec2d12"
+    kvoperator.io/initial-cluster: "demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
+  ownerReferences:
+  - apiVersion: kvoperator.io/v1
+    kind: KvCluster
+    name: demo
+    uid: "11111111-2222-3333-4444-555555555555"
+    controller: true
+    blockOwnerDeletion: true
+spec:
+  affinity:
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeSelectorTerms:
+        - matchExpressions:
+          - key: disk
+            operator: Exists
+            values: []
+            future: 1
+    podAntiAffinity:
+      preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 5
+        podAffinityTerm:
+          labelSelector:
+            future: true
+          topologyKey: zone
+          future: "<&>"
+    futureAffinity:
+      b:
+      - 1
+      - 2.5
+      a: null
+  automountServiceAccountToken: false
+  containers:
+  - args:
+    - "--name=demo-1"
+    - "--data-dir=/var/lib/kv/data"
+    - "--listen-peer-urls=http://0.0.0.0:2380"
+    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-metrics-urls=http://0.0.0.0:2381"
+    - "--initial-advertise-peer-urls=http://demo-1.demo-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=http://demo-1.demo-peers.default.svc.cluster.local:2379"
+    - "--initial-cluster-token=11111111-2222-3333-4444-555555555555"
+    - "--quota-backend-bytes=1181116007"
+    - "--initial-cluster=demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
+    - "--initial-cluster-state=existing"
+    - "--data-marker=/tmp/has-data"
+    env:
+    - name: POD_IP
+      valueFrom:
+        fieldRef:
+          fieldPath: status.podIP
+    - name: DOTNET_EnableDiagnostics
+      value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
+    image: "kvoperator/kv-node:3.7.1"
+    imagePullPolicy: IfNotPresent
+    livenessProbe:
+      httpGet:
+        path: /livez
+        port: metrics
+      timeoutSeconds: 5
+      periodSeconds: 5
+      failureThreshold: 6
+    name: kv-node
+    ports:
+    - containerPort: 2379
+      name: client
+    - containerPort: 2380
+      name: peer
+    - containerPort: 2381
+      name: metrics
+    readinessProbe:
+      httpGet:
+        path: /readyz
+        port: metrics
+      timeoutSeconds: 5
+      periodSeconds: 2
+      failureThreshold: 2
+    resources:
+      claims:
+      - name: gpu
+      limits:
+        cpu: "2"
+        memory: "1.5Gi"
+      requests:
+        cpu: "0.5"
+        memory: "1024Mi"
+        ephemeral-storage: "1E9"
+    securityContext:
+      allowPrivilegeEscalation: false
+      capabilities:
+        drop:
+        - ALL
+      readOnlyRootFilesystem: true
+    startupProbe:
+      httpGet:
+        path: /livez
+        port: metrics
+      timeoutSeconds: 5
+      periodSeconds: 1
+      failureThreshold: 900
+    terminationMessagePolicy: FallbackToLogsOnError
+    volumeMounts:
+    - name: data
+      mountPath: /var/lib/kv
+    - name: tmp
+      mountPath: /tmp
+  enableServiceLinks: false
+  hostname: demo-1
+  imagePullSecrets:
+  - name: pull
+  securityContext:
+    fsGroup: 65532
+    fsGroupChangePolicy: OnRootMismatch
+    runAsGroup: 65532
+    runAsNonRoot: true
+    runAsUser: 65532
+    seccompProfile:
+      type: RuntimeDefault
+  subdomain: demo-peers
+  terminationGracePeriodSeconds: 30
+  tolerations:
+  - operator: Exists
+  - effect: NoExecute
+    key: a
+    tolerationSeconds: 0
+    value: ""
+  topologySpreadConstraints:
+  - labelSelector:
+      matchLabels:
+        app.kubernetes.io/name: kv-node
+        kvoperator.io/cluster: demo
+    maxSkew: 1
+    topologyKey: topology.kubernetes.io/zone
+    whenUnsatisfiable: ScheduleAnyway
+  volumes:
+  - name: data
+    persistentVolumeClaim:
+      claimName: data-demo-1
+  - name: tmp
+    emptyDir: {}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: demo-1
+  namespace: default
+  labels:
+    app.kubernetes.io/name: kv-node
+    app.kubernetes.io/instance: demo
+    app.kubernetes.io/managed-by: kv-operator
+    kvoperator.io/cluster: demo
+    kvoperator.io/member: demo-1
+    kvoperator.io/serving: "true"
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    kvoperator.io/template-hash: "172d557fb3ec2d12"
+  ownerReferences:
+  - apiVersion: kvoperator.io/v1
+    kind: KvCluster
+    name: demo
+    uid: "11111111-2222-3333-4444-555555555555"
+    controller: true
+    blockOwnerDeletion: true
+spec:
+  affinity:
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeSelectorTerms:
+        - matchExpressions:
+          - key: disk
+            operator: Exists
+            values: []
+            future: 1
+    podAntiAffinity:
+      preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 5
+        podAffinityTerm:
+          labelSelector:
+            future: true
+          topologyKey: zone
+          future: "<&>"
+    futureAffinity:
+      b:
+      - 1
+      - 2.5
+      a: null
+  automountServiceAccountToken: false
+  containers:
+  - args:
+    - "--name=demo-1"
+    - "--data-dir=/var/lib/kv/data"
+    - "--listen-peer-urls=http://0.0.0.0:2380"
+    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-metrics-urls=http://0.0.0.0:2381"
+    - "--initial-advertise-peer-urls=http://demo-1.demo-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=http://demo-1.demo-peers.default.svc.cluster.local:2379"
+    - "--initial-cluster-token=11111111-2222-3333-4444-555555555555"
+    - "--quota-backend-bytes=1181116007"
+    - "--initial-cluster=demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
+    - "--initial-cluster-state=existing"
+    env:
+    - name: POD_IP
+      valueFrom:
+        fieldRef:
+          fieldPath: status.podIP
+    - name: DOTNET_EnableDiagnostics
+      value: "0"
+    - name: KV_LISTEN_WHEN_READY
+      value: "true"
+    image: "kvoperator/kv-node:3.7.1"
+    imagePullPolicy: IfNotPresent
+    livenessProbe:
+      httpGet:
+        path: /livez
+        port: metrics
+      timeoutSeconds: 5
+      periodSeconds: 5
+      failureThreshold: 6
+    name: kv-node
+    ports:
+    - containerPort: 2379
+      name: client
+    - containerPort: 2380
+      name: peer
+    - containerPort: 2381
+      name: metrics
+    readinessProbe:
+      httpGet:
+        path: /readyz
+        port: metrics
+      timeoutSeconds: 5
+      periodSeconds: 2
+      failureThreshold: 2
+    resources:
+      claims:
+      - name: gpu
+      limits:
+        cpu: "2"
+        memory: "1.5Gi"
+      requests:
+        cpu: "0.5"
+        memory: "1024Mi"
+        ephemeral-storage: "1E9"
+    securityContext:
+      allowPrivilegeEscalation: false
+      capabilities:
+        drop:
+        - ALL
+      readOnlyRootFilesystem: true
+    startupProbe:
+      httpGet:
+        path: /livez
+        port: metrics
+      timeoutSeconds: 5
+      periodSeconds: 1
+      failureThreshold: 900
+    terminationMessagePolicy: FallbackToLogsOnError
+    volumeMounts:
+    - name: data
+      mountPath: /var/lib/kv
+    - name: tmp
+      mountPath: /tmp
+  enableServiceLinks: false
+  hostname: demo-1
+  imagePullSecrets:
+  - name: pull
+  securityContext:
+    fsGroup: 65532
+    fsGroupChangePolicy: OnRootMismatch
+    runAsGroup: 65532
+    runAsNonRoot: true
+    runAsUser: 65532
+    seccompProfile:
+      type: RuntimeDefault
+  subdomain: demo-peers
+  terminationGracePeriodSeconds: 30
+  tolerations:
+  - operator: Exists
+  - effect: NoExecute
+    key: a
+    tolerationSeconds: 0
+    value: ""
+  topologySpreadConstraints:
+  - labelSelector:
+      matchLabels:
+        app.kubernetes.io/name: kv-node
+        kvoperator.io/cluster: demo
+    maxSkew: 1
+    topologyKey: topology.kubernetes.io/zone
+    whenUnsatisfiable: ScheduleAnyway
+  volumes:
+  - name: data
+    persistentVolumeClaim:
+      claimName: data-demo-1
+  - name: tmp
+    emptyDir: {}
