@@ -1,11 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using Kv.Kubernetes.Configuration;
 using Kv.Operator.Api;
 using Kv.Operator.Hosting;
 using Kv.Operator.Snapshots;
 using Kv.Telemetry;
+using Kv.Tools;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
