@@ -56,23 +56,6 @@ public static class KubernetesClientExtensions
         return (await client.ListAllAsync<TEntity>(options, cancellationToken)).Items;
     }
 
-    public static IAsyncEnumerable<(WatchEventType Type, TEntity Entity)> WatchAsync<TEntity>(
-        this IKubernetesClient client,
-        string? @namespace = null,
-        string? resourceVersion = null,
-        string? labelSelector = null,
-        CancellationToken cancellationToken = default)
-        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
-    {
-        var options = new WatchOptions
-        {
-            Namespace = @namespace,
-            ResourceVersion = resourceVersion,
-            LabelSelector = labelSelector,
-        };
-        return client.WatchAsync<TEntity>(options, cancellationToken);
-    }
-
     public static Task<TEntity> CreateAsync<TEntity>(
         this IKubernetesClient client,
         TEntity entity,

@@ -15,9 +15,6 @@ public sealed record WriteOptions
     /// <summary>Whether to run validation and admission without storing the result.</summary>
     public bool DryRun { get; init; }
 
-    /// <summary>How the server treats unknown fields: "Strict", "Warn" or "Ignore".</summary>
-    public string? FieldValidation { get; init; }
-
     /// <summary>"status", or null for the object itself.</summary>
     public string? Subresource { get; init; }
 }

@@ -176,8 +176,7 @@ public sealed class KubernetesClient : IKubernetesClient
 
     private static ApiRequest With(ApiRequest request, WriteOptions options) => request
         .With("fieldManager", options.FieldManager)
-        .With("dryRun", options.DryRun ? "All" : null)
-        .With("fieldValidation", options.FieldValidation);
+        .With("dryRun", options.DryRun ? "All" : null);
 
     /// <summary>Some servers send null for an empty list.</summary>
     private sealed record Page<TItem>(V1ListMeta? Metadata, IList<TItem>? Items)

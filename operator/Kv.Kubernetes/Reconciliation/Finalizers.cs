@@ -42,9 +42,9 @@ public static class Finalizers
         }
     }
 
-    private static IEnumerable<string> Of(k8s.IKubernetesObject<V1ObjectMeta> entity) => entity.Metadata.Finalizers ?? [];
+    private static IEnumerable<string> Of(IMetadata<V1ObjectMeta> entity) => entity.Metadata.Finalizers ?? [];
 
-    private static V1Patch Change(k8s.IKubernetesObject<V1ObjectMeta> entity, string[] finalizers) => MergePatches.Of(new
+    private static V1Patch Change(IMetadata<V1ObjectMeta> entity, string[] finalizers) => MergePatches.Of(new
     {
         metadata = new { uid = entity.Uid(), resourceVersion = entity.ResourceVersion(), finalizers },
     });

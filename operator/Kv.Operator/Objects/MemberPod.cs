@@ -67,6 +67,7 @@ public static class MemberPod
     {
         V1Pod pod = Template(layout, "member");
         pod.Metadata.OwnerReferences = null;
+        pod.Status = new V1PodStatus(); // The hashes of running pods include an empty status.
         string text = Sorted(KubernetesJson.SerializeToNode(pod))!.ToJsonString() +
             string.Join(',', PeerAdmission.ExtraHosts(layout));
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 8));

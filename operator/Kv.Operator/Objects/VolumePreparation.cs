@@ -53,7 +53,7 @@ public static class VolumePreparation
             pod.Spec.Volumes!.Add(new V1Volume
             {
                 Name = SnapshotVolume,
-                PersistentVolumeClaim = new V1PersistentVolumeClaimVolumeSource { ClaimName = claim, ReadOnlyProperty = true },
+                PersistentVolumeClaim = new() { ClaimName = claim, ReadOnlyProperty = true },
             });
         }
     }

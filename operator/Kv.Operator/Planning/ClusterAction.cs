@@ -1,5 +1,3 @@
-using Kv.Operator.Planning.Rules;
-
 namespace Kv.Operator.Planning;
 
 /// <summary>Why the operator is blocked until a user intervenes or conditions change. Each value is a condition reason
@@ -255,7 +253,7 @@ public abstract record ClusterAction(string Why)
                 : record.Change(Member, member => member with { RolledTo = RollsTo });
             return RollsTo.Length == 0
                 ? changed
-                : changed with { MembersBeforeRoll = RollingUpdateRules.Remembered(RollsTo, MembersNow) };
+                : changed with { MembersBeforeRoll = ClusterRecord.FormatRoll(RollsTo, MembersNow) };
         }
 
         /// <summary>Counts the restart only after it has happened, because too many restarts get a member replaced and

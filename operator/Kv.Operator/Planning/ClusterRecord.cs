@@ -52,4 +52,7 @@ public sealed record ClusterRecord
 
     public ClusterRecord Without(string name) =>
         this with { Members = [.. Members.Where(member => member.Name != name)] };
+
+    /// <summary>Formats the template hash and membership for <see cref="MembersBeforeRoll"/>.</summary>
+    internal static string FormatRoll(string template, string members) => $"{template} {members}";
 }

@@ -59,7 +59,7 @@ public static class SnapshotJob
         container.Env = [.. container.Env!, .. SnapshotLogin.Variables(layout)];
         if (tls is not null)
         {
-            container.VolumeMounts!.Add(new V1VolumeMount { Name = TlsVolume, MountPath = TlsFolder, ReadOnlyProperty = true });
+            container.VolumeMounts!.Add(new() { Name = TlsVolume, MountPath = TlsFolder, ReadOnlyProperty = true });
             job.Spec.Template.Spec.Volumes!.Add(new V1Volume
             {
                 Name = TlsVolume,

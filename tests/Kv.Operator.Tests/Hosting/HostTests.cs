@@ -23,7 +23,8 @@ public sealed partial class HostTests : IAsyncLifetime
           "metadata":{"name":"demo","namespace":"n","uid":"u","resourceVersion":"1"},"spec":{"paused":true},
           "status":{"certificatesExpireAt":"2030-01-01T00:00:00Z","snapshots":{"lastSuccess":"2026-01-01T00:00:00Z"},
             "conditions":[{"type":"Degraded","status":"True","reason":"A"},
-              {"type":"Available","status":"False","reason":"B"},{"type":"BackupReady","status":"False","reason":"C"}]}}]}
+              {"type":"Available","status":"False","reason":"B"},
+              {"type":"BackupReady","status":"False","reason":"C"}]}}]}
         """;
 
     private static readonly string[] OtherLists =

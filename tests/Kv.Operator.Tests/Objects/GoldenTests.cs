@@ -54,6 +54,20 @@ public sealed class GoldenTests
         Assert.All(pod.Spec.Volumes!, volume => Assert.Null(volume.HostPath));
     }
 
+    /// <summary>An earlier operator computed these hashes. If one changes, an operator upgrade restarts members.
+    /// </summary>
+    [Theory]
+    [InlineData("small", "3c17d9d97be0d3c7")]
+    [InlineData("full", "bb21ba952ab6ff6f")]
+    [InlineData("restored", "852dfa70e792b1dc")]
+    [InlineData("unusual", "172d557fb3ec2d12")]
+    public void The_pods_of_an_earlier_operator_are_up_to_date(string name, string hash)
+    {
+        V1KvCluster copy = KubernetesJson.Clone(Layout(name).Cluster);
+
+        Assert.Equal(hash, MemberPod.HashOf(new ClusterLayout(copy, new OperatorDefaults())));
+    }
+
     [Fact]
     public void The_pod_hash_covers_only_settings_shared_by_all_members()
     {

@@ -22,12 +22,12 @@ public sealed class SimulatedOperator(SimulatedCluster world, Random random)
     {
         bool isStale = !_isReliable && random.Next(4) == 0;
         ObservedCluster found = Look(isStale);
-        ClusterAction action = ClusterPlan.Next(world.Desired, found);
+        ClusterAction action = ClusterPlan.Explain(world.Desired, found).Action;
         if (!action.IsPassive && isStale)
         {
             // Act only on fresh state.
             found = Look(isStale: false);
-            action = ClusterPlan.Next(world.Desired, found);
+            action = ClusterPlan.Explain(world.Desired, found).Action;
         }
 
         Remember(action);

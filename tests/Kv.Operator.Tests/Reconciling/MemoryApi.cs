@@ -83,7 +83,8 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
 
     public Task<KubernetesList<TEntity>> ListPageAsync<TEntity>(
         ListOptions options, CancellationToken cancellationToken)
-        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> => Answer(() => fate.Read(Call<TEntity>("list"), () =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
+        Answer(() => fate.Read(Call<TEntity>("list"), () =>
     {
         var list = new KubernetesList<TEntity>([], metadata: new V1ListMeta());
         foreach (TEntity entity in All<TEntity>())

@@ -54,7 +54,8 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
 
     private void RefuseForeign(Call call)
     {
-        bool isForeign = call.Before is k8s.IKubernetesObject<V1ObjectMeta> there and not V1KvCluster && !IsOurs(there) &&
+        bool isForeign = call.Before is k8s.IKubernetesObject<V1ObjectMeta> there and not V1KvCluster &&
+            !IsOurs(there) &&
             !call.What.StartsWith("create", StringComparison.Ordinal);
         bool isResumed = call is { Before: V1PersistentVolumeClaim old, After: V1PersistentVolumeClaim taken } &&
             IsOurs(taken) && old.GetAnnotation(Names.ClusterUid) is not null &&

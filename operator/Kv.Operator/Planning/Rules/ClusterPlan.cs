@@ -59,8 +59,6 @@ public static class ClusterPlan
         ("unready pods", JoiningRules.AwaitReadiness),
     ];
 
-    public static ClusterAction Next(DesiredCluster wanted, ObservedCluster found) => Explain(wanted, found).Action;
-
     /// <summary>Returns the next action and the name of the rule that chose it.</summary>
     public static (string Rule, ClusterAction Action) Explain(DesiredCluster wanted, ObservedCluster found)
     {

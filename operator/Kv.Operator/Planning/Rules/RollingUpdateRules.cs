@@ -9,7 +9,7 @@ public static class RollingUpdateRules
     public static ClusterAction? CompareMembers(PlanContext scene)
     {
         string before = scene.Observed.Record.MembersBeforeRoll;
-        if (before.Length == 0 || before == Remembered(scene.Desired.Template, scene.MembersNow()))
+        if (before.Length == 0 || before == ClusterRecord.FormatRoll(scene.Desired.Template, scene.MembersNow()))
             return null;
 
         string[] then = before.Split(' ')[1..];
@@ -23,9 +23,6 @@ public static class RollingUpdateRules
             "To continue, undo that change, or change the pod settings in the spec again.");
     }
 
-    /// <summary>Formats the template hash and membership that are saved before a restart.</summary>
-    internal static string Remembered(string template, string members) => $"{template} {members}";
-
     /// <summary>Whether the membership saved for a rolling update can be discarded.</summary>
     internal static bool IsRollOver(PlanContext scene)
     {
@@ -33,7 +30,7 @@ public static class RollingUpdateRules
         bool isOfAnother = !before.StartsWith(scene.Desired.Template + " ", StringComparison.Ordinal);
         bool isDone = scene.Observed.Members is not null &&
             scene.Ready.All(member => member is { IsUpdated: true, IsHealthy: true }) &&
-            before == Remembered(scene.Desired.Template, scene.MembersNow());
+            before == ClusterRecord.FormatRoll(scene.Desired.Template, scene.MembersNow());
         return before.Length > 0 && (isOfAnother || isDone);
     }
 

@@ -2,22 +2,22 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: big-peers
-  namespace: stores
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: big
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: big
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: big-peers
+  namespace: stores
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: big
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   clusterIP: None
   ports:
@@ -41,23 +41,23 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: big
-  namespace: stores
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    example/lb: internal
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: big
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: big
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    example/lb: internal
+  name: big
+  namespace: stores
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: big
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   ports:
   - name: client
@@ -73,22 +73,22 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: big
-  namespace: stores
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: big
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: big
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: big
+  namespace: stores
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: big
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   minAvailable: 3
   selector:
@@ -101,22 +101,22 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: big
-  namespace: stores
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: big
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: big
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: big
+  namespace: stores
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: big
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   ingress:
   - from:
@@ -143,16 +143,16 @@ spec:
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: data-big-0
-  namespace: stores
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: big
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: big
     kvoperator.io/member: big-0
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: data-big-0
+  namespace: stores
 spec:
   accessModes:
   - ReadWriteOnce
@@ -164,8 +164,10 @@ spec:
 apiVersion: v1
 kind: Pod
 metadata:
-  name: big-0
-  namespace: stores
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    example/note: hello
+    kvoperator.io/template-hash: "4719987d6df533ac"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: big
@@ -173,17 +175,15 @@ metadata:
     kvoperator.io/cluster: big
     kvoperator.io/member: big-0
     team: storage
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    example/note: hello
-    kvoperator.io/template-hash: bb21ba952ab6ff6f
+  name: big-0
+  namespace: stores
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: big
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
@@ -247,8 +247,8 @@ spec:
     - name: OTEL_EXPORTER_OTLP_HEADERS
       valueFrom:
         secretKeyRef:
-          name: collector
           key: headers
+          name: collector
     - name: OTEL_RESOURCE_ATTRIBUTES
       value: "service.name=big,service.namespace=stores,service.instance.id=big-0,k8s.namespace.name=stores,k8s.pod.name=big-0,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME),deployment.environment.name=production"
     - name: ETCDCTL_CACERT
@@ -262,12 +262,12 @@ spec:
     image: "registry.example/kv-node:3.7.1"
     imagePullPolicy: Always
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -277,12 +277,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     resources:
       limits:
         memory: "2Gi"
@@ -296,23 +296,23 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
-    - name: client-tls
-      mountPath: /etc/kv/client-tls
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
       readOnly: true
-    - name: peer-tls
-      mountPath: /etc/kv/peer-tls
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
       readOnly: true
   enableServiceLinks: false
   hostname: big-0
@@ -348,22 +348,25 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-big-0
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
   - name: client-tls
     secret:
-      secretName: big-client-tls
       defaultMode: 416
+      secretName: big-client-tls
   - name: peer-tls
     secret:
-      secretName: my-peer-tls
       defaultMode: 416
+      secretName: my-peer-tls
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: big-1
-  namespace: stores
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    example/note: hello
+    kvoperator.io/template-hash: "4719987d6df533ac"
+    kvoperator.io/initial-cluster: "big-0=https://big-0.big-peers.stores.svc.cluster.local:2380,big-1=https://big-1.big-peers.stores.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: big
@@ -371,18 +374,15 @@ metadata:
     kvoperator.io/cluster: big
     kvoperator.io/member: big-1
     team: storage
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    example/note: hello
-    kvoperator.io/template-hash: bb21ba952ab6ff6f
-    kvoperator.io/initial-cluster: "big-0=https://big-0.big-peers.stores.svc.cluster.local:2380,big-1=https://big-1.big-peers.stores.svc.cluster.local:2380"
+  name: big-1
+  namespace: stores
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: big
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
@@ -446,8 +446,8 @@ spec:
     - name: OTEL_EXPORTER_OTLP_HEADERS
       valueFrom:
         secretKeyRef:
-          name: collector
           key: headers
+          name: collector
     - name: OTEL_RESOURCE_ATTRIBUTES
       value: "service.name=big,service.namespace=stores,service.instance.id=big-1,k8s.namespace.name=stores,k8s.pod.name=big-1,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME),deployment.environment.name=production"
     - name: ETCDCTL_CACERT
@@ -461,12 +461,12 @@ spec:
     image: "registry.example/kv-node:3.7.1"
     imagePullPolicy: Always
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -476,12 +476,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     resources:
       limits:
         memory: "2Gi"
@@ -495,23 +495,23 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
-    - name: client-tls
-      mountPath: /etc/kv/client-tls
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
       readOnly: true
-    - name: peer-tls
-      mountPath: /etc/kv/peer-tls
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
       readOnly: true
   enableServiceLinks: false
   hostname: big-1
@@ -547,22 +547,24 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-big-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
   - name: client-tls
     secret:
-      secretName: big-client-tls
       defaultMode: 416
+      secretName: big-client-tls
   - name: peer-tls
     secret:
-      secretName: my-peer-tls
       defaultMode: 416
+      secretName: my-peer-tls
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: big-1
-  namespace: stores
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    example/note: hello
+    kvoperator.io/template-hash: "4719987d6df533ac"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: big
@@ -571,17 +573,15 @@ metadata:
     kvoperator.io/member: big-1
     team: storage
     kvoperator.io/serving: "true"
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    example/note: hello
-    kvoperator.io/template-hash: bb21ba952ab6ff6f
+  name: big-1
+  namespace: stores
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: big
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
@@ -644,8 +644,8 @@ spec:
     - name: OTEL_EXPORTER_OTLP_HEADERS
       valueFrom:
         secretKeyRef:
-          name: collector
           key: headers
+          name: collector
     - name: OTEL_RESOURCE_ATTRIBUTES
       value: "service.name=big,service.namespace=stores,service.instance.id=big-1,k8s.namespace.name=stores,k8s.pod.name=big-1,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME),deployment.environment.name=production"
     - name: ETCDCTL_CACERT
@@ -659,12 +659,12 @@ spec:
     image: "registry.example/kv-node:3.7.1"
     imagePullPolicy: Always
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -674,12 +674,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     resources:
       limits:
         memory: "2Gi"
@@ -693,23 +693,23 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
-    - name: client-tls
-      mountPath: /etc/kv/client-tls
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
       readOnly: true
-    - name: peer-tls
-      mountPath: /etc/kv/peer-tls
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
       readOnly: true
   enableServiceLinks: false
   hostname: big-1
@@ -745,13 +745,13 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-big-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
   - name: client-tls
     secret:
-      secretName: big-client-tls
       defaultMode: 416
+      secretName: big-client-tls
   - name: peer-tls
     secret:
-      secretName: my-peer-tls
       defaultMode: 416
+      secretName: my-peer-tls

@@ -2,22 +2,22 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: copy-peers
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
+  name: copy-peers
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555557"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   clusterIP: None
   ports:
@@ -41,22 +41,22 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: copy
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
+  name: copy
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555557"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   ports:
   - name: client
@@ -72,22 +72,22 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: copy
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
+  name: copy
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555557"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   minAvailable: 2
   selector:
@@ -100,16 +100,16 @@ spec:
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: data-copy-0
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
     kvoperator.io/member: copy-0
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
+  name: data-copy-0
+  namespace: default
 spec:
   accessModes:
   - ReadWriteOnce
@@ -120,35 +120,35 @@ spec:
 apiVersion: v1
 kind: Pod
 metadata:
-  name: copy-0
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
+    kvoperator.io/template-hash: b020dc0cde39820c
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
     kvoperator.io/member: copy-0
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: fdcba2bb85ba908a
+  name: copy-0
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555557"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: copy
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -176,12 +176,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -191,12 +191,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     securityContext:
       allowPrivilegeEscalation: false
       capabilities:
@@ -204,18 +204,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: copy-0
   initContainers:
@@ -245,12 +245,12 @@ spec:
       readOnlyRootFilesystem: true
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
-    - name: snapshot
-      mountPath: /snapshot
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
+    - mountPath: /snapshot
+      name: snapshot
       readOnly: true
   securityContext:
     fsGroup: 65532
@@ -274,8 +274,8 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-copy-0
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
   - name: snapshot
     persistentVolumeClaim:
       claimName: backups
@@ -284,36 +284,36 @@ spec:
 apiVersion: v1
 kind: Pod
 metadata:
-  name: copy-1
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
+    kvoperator.io/template-hash: b020dc0cde39820c
+    kvoperator.io/recovery: "3"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
     kvoperator.io/member: copy-1
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: fdcba2bb85ba908a
-    kvoperator.io/recovery: "3"
+  name: copy-1
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555557"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: copy
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -341,12 +341,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -356,12 +356,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     securityContext:
       allowPrivilegeEscalation: false
       capabilities:
@@ -369,18 +369,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: copy-1
   initContainers:
@@ -404,10 +404,10 @@ spec:
       readOnlyRootFilesystem: true
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   securityContext:
     fsGroup: 65532
     fsGroupChangePolicy: OnRootMismatch
@@ -430,42 +430,42 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-copy-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: copy-1
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
+    kvoperator.io/template-hash: b020dc0cde39820c
+    kvoperator.io/initial-cluster: "copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
     kvoperator.io/member: copy-1
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: fdcba2bb85ba908a
-    kvoperator.io/initial-cluster: "copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
+  name: copy-1
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555557"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: copy
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -493,12 +493,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -508,12 +508,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     securityContext:
       allowPrivilegeEscalation: false
       capabilities:
@@ -521,18 +521,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: copy-1
   securityContext:
@@ -557,14 +557,15 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-copy-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: copy-1
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
+    kvoperator.io/template-hash: b020dc0cde39820c
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
@@ -572,27 +573,26 @@ metadata:
     kvoperator.io/cluster: copy
     kvoperator.io/member: copy-1
     kvoperator.io/serving: "true"
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: fdcba2bb85ba908a
+  name: copy-1
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555557"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: copy
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -619,12 +619,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -634,12 +634,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     securityContext:
       allowPrivilegeEscalation: false
       capabilities:
@@ -647,18 +647,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: copy-1
   securityContext:
@@ -683,5 +683,5 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-copy-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp

@@ -2,22 +2,22 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: copy-peers
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
+  name: copy-peers
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555556"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   clusterIP: None
   ports:
@@ -41,22 +41,22 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: copy
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
+  name: copy
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555556"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   ports:
   - name: client
@@ -72,22 +72,22 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: copy
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
+  name: copy
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555556"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   minAvailable: 2
   selector:
@@ -100,16 +100,16 @@ spec:
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: data-copy-0
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
     kvoperator.io/member: copy-0
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
+  name: data-copy-0
+  namespace: default
 spec:
   accessModes:
   - ReadWriteOnce
@@ -120,35 +120,35 @@ spec:
 apiVersion: v1
 kind: Pod
 metadata:
-  name: copy-0
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
+    kvoperator.io/template-hash: "6a2f123824e04e72"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
     kvoperator.io/member: copy-0
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "852dfa70e792b1dc"
+  name: copy-0
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555556"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: copy
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -188,12 +188,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -203,12 +203,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     resources:
       limits:
         memory: "1Gi"
@@ -219,18 +219,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: copy-0
   initContainers:
@@ -256,26 +256,26 @@ spec:
     - name: AWS_ACCESS_KEY_ID
       valueFrom:
         secretKeyRef:
-          name: store
           key: accessKeyId
+          name: store
           optional: true
     - name: AWS_SECRET_ACCESS_KEY
       valueFrom:
         secretKeyRef:
-          name: store
           key: secretAccessKey
+          name: store
           optional: true
     - name: AWS_SESSION_TOKEN
       valueFrom:
         secretKeyRef:
-          name: store
           key: sessionToken
+          name: store
           optional: true
     - name: S3_CA_PEM
       valueFrom:
         secretKeyRef:
-          name: store
           key: ca.crt
+          name: store
           optional: true
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
@@ -291,10 +291,10 @@ spec:
       readOnlyRootFilesystem: true
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   securityContext:
     fsGroup: 65532
     fsGroupChangePolicy: OnRootMismatch
@@ -317,42 +317,42 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-copy-0
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: copy-1
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
+    kvoperator.io/template-hash: "6a2f123824e04e72"
+    kvoperator.io/recovery: "3"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
     kvoperator.io/member: copy-1
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "852dfa70e792b1dc"
-    kvoperator.io/recovery: "3"
+  name: copy-1
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555556"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: copy
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -392,12 +392,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -407,12 +407,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     resources:
       limits:
         memory: "1Gi"
@@ -423,18 +423,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: copy-1
   initContainers:
@@ -461,10 +461,10 @@ spec:
       readOnlyRootFilesystem: true
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   securityContext:
     fsGroup: 65532
     fsGroupChangePolicy: OnRootMismatch
@@ -487,42 +487,42 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-copy-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: copy-1
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
+    kvoperator.io/template-hash: "6a2f123824e04e72"
+    kvoperator.io/initial-cluster: "copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: copy
     kvoperator.io/member: copy-1
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "852dfa70e792b1dc"
-    kvoperator.io/initial-cluster: "copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
+  name: copy-1
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555556"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: copy
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -562,12 +562,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -577,12 +577,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     resources:
       limits:
         memory: "1Gi"
@@ -593,18 +593,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: copy-1
   securityContext:
@@ -629,14 +629,15 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-copy-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: copy-1
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
+    kvoperator.io/template-hash: "6a2f123824e04e72"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
@@ -644,27 +645,26 @@ metadata:
     kvoperator.io/cluster: copy
     kvoperator.io/member: copy-1
     kvoperator.io/serving: "true"
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "852dfa70e792b1dc"
+  name: copy-1
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: copy
     uid: "11111111-2222-3333-4444-555555555556"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: copy
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -703,12 +703,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -718,12 +718,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     resources:
       limits:
         memory: "1Gi"
@@ -734,18 +734,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: copy-1
   securityContext:
@@ -770,5 +770,5 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-copy-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp

@@ -2,22 +2,22 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: demo-peers
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: demo-peers
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   clusterIP: None
   ports:
@@ -41,22 +41,22 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: demo
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: demo
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   ports:
   - name: client
@@ -72,22 +72,22 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: demo
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: demo
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   minAvailable: 2
   selector:
@@ -100,16 +100,16 @@ spec:
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: data-demo-0
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
     kvoperator.io/member: demo-0
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: data-demo-0
+  namespace: default
 spec:
   accessModes:
   - ReadWriteOnce
@@ -120,35 +120,35 @@ spec:
 apiVersion: v1
 kind: Pod
 metadata:
-  name: demo-0
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    kvoperator.io/template-hash: bc92e2e49427d7c7
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
     kvoperator.io/member: demo-0
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: "3c17d9d97be0d3c7"
+  name: demo-0
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: demo
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -176,12 +176,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -191,12 +191,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     securityContext:
       allowPrivilegeEscalation: false
       capabilities:
@@ -204,18 +204,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: demo-0
   securityContext:
@@ -240,42 +240,42 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-demo-0
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: demo-1
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    kvoperator.io/template-hash: bc92e2e49427d7c7
+    kvoperator.io/initial-cluster: "demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
     kvoperator.io/member: demo-1
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: "3c17d9d97be0d3c7"
-    kvoperator.io/initial-cluster: "demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
+  name: demo-1
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: demo
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -303,12 +303,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -318,12 +318,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     securityContext:
       allowPrivilegeEscalation: false
       capabilities:
@@ -331,18 +331,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: demo-1
   securityContext:
@@ -367,14 +367,15 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-demo-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: demo-1
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    kvoperator.io/template-hash: bc92e2e49427d7c7
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
@@ -382,27 +383,26 @@ metadata:
     kvoperator.io/cluster: demo
     kvoperator.io/member: demo-1
     kvoperator.io/serving: "true"
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: "3c17d9d97be0d3c7"
+  name: demo-1
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: kv-node
               kvoperator.io/cluster: demo
           topologyKey: kubernetes.io/hostname
+        weight: 100
   automountServiceAccountToken: false
   containers:
   - args:
@@ -429,12 +429,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -444,12 +444,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     securityContext:
       allowPrivilegeEscalation: false
       capabilities:
@@ -457,18 +457,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: demo-1
   securityContext:
@@ -493,5 +493,5 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-demo-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp

@@ -2,22 +2,22 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: demo-peers
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: demo-peers
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   clusterIP: None
   ports:
@@ -41,22 +41,22 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: demo
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: demo
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   ports:
   - name: client
@@ -72,22 +72,22 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: demo
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: demo
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   minAvailable: 2
   selector:
@@ -100,16 +100,16 @@ spec:
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: data-demo-0
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
     kvoperator.io/member: demo-0
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+  name: data-demo-0
+  namespace: default
 spec:
   accessModes:
   - ReadWriteOnce
@@ -120,24 +120,24 @@ spec:
 apiVersion: v1
 kind: Pod
 metadata:
-  name: demo-0
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    kvoperator.io/template-hash: cbe358c670db0953
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
     kvoperator.io/member: demo-0
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: "172d557fb3ec2d12"
+  name: demo-0
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     nodeAffinity:
@@ -150,12 +150,12 @@ spec:
             future: 1
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 5
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             future: true
           topologyKey: zone
           future: "<&>"
+        weight: 5
     futureAffinity:
       b:
       - 1
@@ -188,12 +188,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -203,12 +203,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     resources:
       claims:
       - name: gpu
@@ -226,18 +226,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: demo-0
   imagePullSecrets:
@@ -270,31 +270,31 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-demo-0
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: demo-1
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    kvoperator.io/template-hash: cbe358c670db0953
+    kvoperator.io/initial-cluster: "demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
     app.kubernetes.io/managed-by: kv-operator
     kvoperator.io/cluster: demo
     kvoperator.io/member: demo-1
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: "172d557fb3ec2d12"
-    kvoperator.io/initial-cluster: "demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
+  name: demo-1
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     nodeAffinity:
@@ -307,12 +307,12 @@ spec:
             future: 1
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 5
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             future: true
           topologyKey: zone
           future: "<&>"
+        weight: 5
     futureAffinity:
       b:
       - 1
@@ -345,12 +345,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -360,12 +360,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     resources:
       claims:
       - name: gpu
@@ -383,18 +383,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: demo-1
   imagePullSecrets:
@@ -427,14 +427,15 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-demo-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: demo-1
-  namespace: default
+  annotations:
+    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    kvoperator.io/template-hash: cbe358c670db0953
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
@@ -442,16 +443,15 @@ metadata:
     kvoperator.io/cluster: demo
     kvoperator.io/member: demo-1
     kvoperator.io/serving: "true"
-  annotations:
-    kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: "172d557fb3ec2d12"
+  name: demo-1
+  namespace: default
   ownerReferences:
   - apiVersion: kvoperator.io/v1
+    blockOwnerDeletion: true
+    controller: true
     kind: KvCluster
     name: demo
     uid: "11111111-2222-3333-4444-555555555555"
-    controller: true
-    blockOwnerDeletion: true
 spec:
   affinity:
     nodeAffinity:
@@ -464,12 +464,12 @@ spec:
             future: 1
     podAntiAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 5
-        podAffinityTerm:
+      - podAffinityTerm:
           labelSelector:
             future: true
           topologyKey: zone
           future: "<&>"
+        weight: 5
     futureAffinity:
       b:
       - 1
@@ -501,12 +501,12 @@ spec:
     image: "kvoperator/kv-node:3.7.1"
     imagePullPolicy: IfNotPresent
     livenessProbe:
+      failureThreshold: 6
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 5
-      failureThreshold: 6
+      timeoutSeconds: 5
     name: kv-node
     ports:
     - containerPort: 2379
@@ -516,12 +516,12 @@ spec:
     - containerPort: 2381
       name: metrics
     readinessProbe:
+      failureThreshold: 2
       httpGet:
         path: /readyz
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 2
-      failureThreshold: 2
+      timeoutSeconds: 5
     resources:
       claims:
       - name: gpu
@@ -539,18 +539,18 @@ spec:
         - ALL
       readOnlyRootFilesystem: true
     startupProbe:
+      failureThreshold: 900
       httpGet:
         path: /livez
         port: metrics
-      timeoutSeconds: 5
       periodSeconds: 1
-      failureThreshold: 900
+      timeoutSeconds: 5
     terminationMessagePolicy: FallbackToLogsOnError
     volumeMounts:
-    - name: data
-      mountPath: /var/lib/kv
-    - name: tmp
-      mountPath: /tmp
+    - mountPath: /var/lib/kv
+      name: data
+    - mountPath: /tmp
+      name: tmp
   enableServiceLinks: false
   hostname: demo-1
   imagePullSecrets:
@@ -583,5 +583,5 @@ spec:
   - name: data
     persistentVolumeClaim:
       claimName: data-demo-1
-  - name: tmp
-    emptyDir: {}
+  - emptyDir: {}
+    name: tmp

@@ -1,6 +1,4 @@
-using Kv.Operator.Planning.Rules;
-
-namespace Kv.Operator.Planning;
+namespace Kv.Operator.Planning.Rules;
 
 /// <summary>Records in the status when each failure began, so that timeouts survive an operator restart.</summary>
 public static class RecordTimers
