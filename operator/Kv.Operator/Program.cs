@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
-using Kv.Kubernetes.Configuration;
 using Kv.Operator.Api;
 using Kv.Operator.Hosting;
 using Kv.Operator.Snapshots;

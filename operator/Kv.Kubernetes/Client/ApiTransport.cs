@@ -54,7 +54,7 @@ internal sealed class ApiTransport(
                 var outcome = await TryAsync(request, read, cancelled);
                 if (outcome.Failure is null)
                     return outcome.Answer!;
-                if (PauseAfter(outcome, attempt, request) is not { } busy)
+                if (PauseAfter(outcome, attempt) is not { } busy)
                     throw outcome.Failure;
                 pause = busy;
                 code = (int)outcome.Failure.Code;
@@ -176,7 +176,7 @@ internal sealed class ApiTransport(
         }
     }
 
-    private static TimeSpan? PauseAfter<T>(Outcome<T> outcome, int attempt, ApiRequest request)
+    private static TimeSpan? PauseAfter<T>(Outcome<T> outcome, int attempt)
     {
         var code = outcome.Failure!.Code;
         if (code == HttpStatusCode.Unauthorized && attempt == 1)

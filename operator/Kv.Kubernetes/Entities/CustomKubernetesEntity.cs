@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using k8s.Models;
 
 namespace Kv.Kubernetes.Entities;

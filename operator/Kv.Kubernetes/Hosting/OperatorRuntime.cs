@@ -4,7 +4,6 @@ using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.LeaderElection;
 using Kv.Kubernetes.Metrics;
 using Kv.Kubernetes.Reconciliation;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.Hosting;
@@ -81,8 +80,7 @@ public sealed class OperatorRuntime
         var builder = new ControllerBuilder<TEntity>(this);
         configure?.Invoke(builder);
         var informer = GetInformer<TEntity>(options.Informer);
-        var reconciler = new Reconciler<TEntity>(
-            _client, informer, implementation, builder.Finalizers, options.AutoAttachFinalizers);
+        var reconciler = new Reconciler<TEntity>(_client, informer, implementation, builder.Finalizers);
         var logger = _loggers.CreateLogger("Kv.Kubernetes.Reconciliation");
         var controller = new Controller<TEntity>(options, reconciler, _metrics, logger, _time);
         informer.OnChange(change =>

@@ -1,4 +1,3 @@
-using System.Net;
 using Kv.Kubernetes.LeaderElection;
 
 namespace Kv.Kubernetes.Hosting;

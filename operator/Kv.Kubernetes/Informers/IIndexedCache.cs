@@ -1,5 +1,3 @@
-using Kv.Kubernetes.Json;
-
 namespace Kv.Kubernetes.Informers;
 
 /// <summary>A cache of the objects of one kind. It may be stale, so do not base destructive decisions on it. Cached

@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
-using Kv.Kubernetes.Client;
 
 namespace Kv.Kubernetes.Metrics;
 

@@ -17,8 +17,5 @@ public sealed record ControllerOptions
 
     public WorkQueueOptions Queue { get; init; } = new();
 
-    /// <summary>Whether the registered finalizers are put on objects before they are first reconciled.</summary>
-    public bool AutoAttachFinalizers { get; init; } = true;
-
     public InformerOptions Informer { get; init; } = new();
 }

@@ -8,14 +8,13 @@ namespace Kv.Kubernetes.Reconciliation;
 /// <code>
 /// not in the cache              DeletedAsync, once, if the deletion was observed
 /// being deleted                 its remaining finalizers, in registration order
-/// otherwise                     add the finalizers, then ReconcileAsync
+/// otherwise                     ReconcileAsync, which adds the finalizers that it needs
 /// </code></summary>
 internal sealed class Reconciler<TEntity>(
     IKubernetesClient client,
     IIndexedCache<TEntity> cache,
     IEntityController<TEntity> controller,
-    IReadOnlyList<(string Name, IEntityFinalizer<TEntity> Finalizer)> finalizers,
-    bool attachesFinalizers)
+    IReadOnlyList<(string Name, IEntityFinalizer<TEntity> Finalizer)> finalizers)
     where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
     private readonly Lock _gate = new();
@@ -56,12 +55,6 @@ internal sealed class Reconciler<TEntity>(
         var entity = KubernetesJson.Clone(cached);
         if (entity.DeletionTimestamp() is not null)
             return await FinalizeAsync(entity, cancelled);
-        if (attachesFinalizers)
-        {
-            entity = await Finalizers.AttachAsync(
-                client, entity, [.. finalizers.Select(each => each.Name)], cancelled);
-        }
-
         return await controller.ReconcileAsync(entity, cancelled);
     }
 

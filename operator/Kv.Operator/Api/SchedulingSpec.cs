@@ -1,7 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Kubernetes.Crds;
 using Kv.Kubernetes.Entities;
 

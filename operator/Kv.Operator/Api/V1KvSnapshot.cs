@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Kubernetes.Crds;
 using Kv.Kubernetes.Entities;
 

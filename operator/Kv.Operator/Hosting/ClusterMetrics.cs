@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 

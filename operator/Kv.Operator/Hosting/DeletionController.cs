@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Reconciliation;
@@ -33,7 +32,6 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
         var options = new ControllerOptions
         {
             Name = "snapshotdeletion",
-            AutoAttachFinalizers = false,
             Informer = followed with { LabelSelector = SnapshotNames.JobLabel },
         };
         runtime.AddController(this, options, builder => builder.Filter = ChangeFilters.Any);

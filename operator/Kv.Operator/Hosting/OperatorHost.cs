@@ -1,5 +1,4 @@
 using System.Net;
-using System.Runtime.CompilerServices;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
@@ -8,7 +7,6 @@ using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.LeaderElection;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;

@@ -1,22 +1,12 @@
-using System.Runtime.CompilerServices;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Client;
-using Kv.Kubernetes.Configuration;
-using Kv.Kubernetes.Events;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
-using Kv.Kubernetes.LeaderElection;
 using Kv.Kubernetes.Metrics;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
-using Kv.Operator.Members;
-using Kv.Operator.Pages;
-using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
-using Kv.Operator.Trust;
-using Kv.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -73,7 +63,6 @@ internal sealed class OperatorService(
         {
             Name = "kvcluster",
             Workers = options.Value.Workers,
-            AutoAttachFinalizers = false,
             ReconcileMax = TimeSpan.FromMinutes(6), // defragmenting a large database is slow
             Informer = cached.Clusters,
         };
@@ -91,7 +80,6 @@ internal sealed class OperatorService(
         var how = new ControllerOptions
         {
             Name = "kvsnapshot",
-            AutoAttachFinalizers = false, // most snapshots need no finalizer
             Informer = _followed,
         };
         runtime.AddController(snapshots, how, builder => builder
@@ -99,7 +87,7 @@ internal sealed class OperatorService(
             .Owns<V1Job>(_followed with { LabelSelector = SnapshotNames.JobLabel }));
 
         var schedules = services.GetRequiredService<SnapshotScheduleController>();
-        how = new ControllerOptions { Name = "snapshotschedule", AutoAttachFinalizers = false, Informer = _followed };
+        how = new ControllerOptions { Name = "snapshotschedule", Informer = _followed };
         runtime.AddController(schedules, how, builder => builder
             .Watches<V1KvSnapshot>(_followed, SnapshotScheduleController.ClusterOf));
     }

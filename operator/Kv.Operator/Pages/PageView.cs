@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;

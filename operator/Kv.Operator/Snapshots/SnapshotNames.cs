@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;

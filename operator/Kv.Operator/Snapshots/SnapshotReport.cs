@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 

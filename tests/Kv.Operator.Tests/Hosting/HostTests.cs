@@ -85,6 +85,16 @@ public sealed partial class HostTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task After_its_start_it_uses_less_than_110_MB()
+    {
+        await StartAsync(collector: "");
+        await _server.RequestAsync("PATCH /apis/kvoperator.io/v1/namespaces/n/kvclusters/demo/status");
+        await _http.GetStringAsync($"http://{_metrics}/metrics");
+
+        Assert.InRange(_process!.WorkingSet64, 1, 110_000_000);
+    }
+
+    [Fact]
     public async Task If_the_lease_is_lost_it_exits_with_an_error()
     {
         await StartAsync(collector: "");

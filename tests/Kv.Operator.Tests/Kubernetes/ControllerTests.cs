@@ -194,14 +194,14 @@ public sealed class ControllerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_finalizer_is_added_first_and_removed_when_it_completes()
+    public async Task A_finalizer_is_removed_when_it_completes()
     {
         var finalizer = new PetFinalizer(_controller);
         var steps = new Queue<TimeSpan?>([TimeSpan.FromSeconds(5), null]);
         finalizer.OnFinalizeAsync = pet => Task.FromResult(ReconciliationResult<Pet>.Success(pet, steps.Dequeue()));
         static void Held(JsonObject meta) => meta["finalizers"] = new JsonArray("other/one", "example.io/pet");
-        _bench.Server.On(Patch, Answers.Json(Pet("rex", "2", Held)), Answers.Json(Pet("rex", "9")));
-        Start(pets: [Pet("rex", "1", meta => meta["finalizers"] = new JsonArray("other/one"))], configure: builder =>
+        _bench.Server.On(Patch, Answers.Json(Pet("rex", "9")));
+        Start(pets: [Pet("rex", "2", Held)], configure: builder =>
             builder.AddFinalizer("example.io/pet", finalizer));
 
         Assert.Equal("reconcile rex 2", await _controller.CallAsync());
@@ -215,11 +215,8 @@ public sealed class ControllerTests : IAsyncLifetime
         Assert.Equal("finalize rex 8", await _controller.CallAsync());
 
         Assert.Equal(
-            """{"metadata":{"uid":"uid-rex","resourceVersion":"1","finalizers":["other/one","example.io/pet"]}}""",
+            """{"metadata":{"finalizers":["other/one"],"resourceVersion":"8"}}""",
             (await _bench.Server.RequestAsync(Patch)).Body);
-        Assert.Equal(
-            """{"metadata":{"uid":"uid-rex","resourceVersion":"8","finalizers":["other/one"]}}""",
-            (await _bench.Server.RequestAsync(Patch, 2)).Body);
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using Kv.Kubernetes;
 using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Metrics;

@@ -162,7 +162,9 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         var running = runtime.RunAsync(_client, stop.Token);
         await runtime.Working.WaitAsync(TimeSpan.FromSeconds(20));
 
-        var rex = await _client.CreateAsync(new Pet { Metadata = Named("rex"), Spec = new() { Food = "fish" } });
+        var rex = new Pet { Metadata = Named("rex"), Spec = new() { Food = "fish" } };
+        rex.AddFinalizer("example.io/grave");
+        rex = await _client.CreateAsync(rex);
         await MoodAsync("rex", "fed with fish");
         await _client.PatchAsync(rex, MergePatches.Of(new { spec = new { food = "meat" } }));
         await MoodAsync("rex", "fed with meat");

@@ -1,7 +1,5 @@
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Tests.Charts;

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Hosting;
@@ -41,7 +40,7 @@ public sealed class ReconcileSpanTests
                 client, new OperatorSettings { Name = "test" }, metrics, NullLoggerFactory.Instance);
             var controller = new PetController { OnReconcile = (pet, _) => Feed(pet) };
             runtime.AddController(
-                controller, new ControllerOptions { Name = "pets", Workers = 2, AutoAttachFinalizers = false });
+                controller, new ControllerOptions { Name = "pets", Workers = 2 });
             using var stop = new CancellationTokenSource();
             Task running = runtime.RunAsync(electionClient: null, stop.Token);
             await collector.WaitForAsync(each =>

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;

@@ -1,9 +1,6 @@
-using System.Net;
 using Kv.Kubernetes.Hosting;
-using Kv.Kubernetes.Metrics;
 using Kv.Operator.Pages;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Tests.Pages;
 

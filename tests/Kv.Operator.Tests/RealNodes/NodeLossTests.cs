@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Operator.Tests.Scenarios;
 
 namespace Kv.Operator.Tests.RealNodes;

@@ -1,5 +1,4 @@
 using Kv.Operator.Objects;
-using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Tests.Reconciling;
 

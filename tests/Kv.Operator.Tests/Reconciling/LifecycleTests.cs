@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;

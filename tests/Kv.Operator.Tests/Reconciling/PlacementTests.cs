@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Kubernetes;
 
 namespace Kv.Operator.Tests.Reconciling;
 

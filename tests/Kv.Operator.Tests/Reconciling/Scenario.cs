@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 

@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

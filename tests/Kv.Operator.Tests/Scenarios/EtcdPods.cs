@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Informers;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Members;
 using Microsoft.Extensions.Logging.Abstractions;
 

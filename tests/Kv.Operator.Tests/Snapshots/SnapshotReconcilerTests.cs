@@ -1,6 +1,5 @@
 using System.Text;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;

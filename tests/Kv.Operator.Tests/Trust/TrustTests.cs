@@ -5,7 +5,6 @@ using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
-using Kv.Operator.Reconciling;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Operator.Trust;
 using Kv.Testing;
