@@ -1801,6 +1801,12 @@ rules:
     - kvoperator.io
     resources:
     - kvclusters/status
+    verbs:
+    - update
+    - patch
+  - apiGroups:
+    - kvoperator.io
+    resources:
     - kvclusters/finalizers
     verbs:
     - update
@@ -1814,11 +1820,18 @@ rules:
     - watch
     - create
     - update
+    - patch
     - delete
   - apiGroups:
     - kvoperator.io
     resources:
     - kvsnapshots/status
+    verbs:
+    - update
+    - patch
+  - apiGroups:
+    - kvoperator.io
+    resources:
     - kvsnapshots/finalizers
     verbs:
     - update
@@ -1843,6 +1856,7 @@ rules:
     - watch
     - create
     - update
+    - patch
     - delete
   - apiGroups:
     - ""
@@ -1852,6 +1866,7 @@ rules:
     - get
     - create
     - update
+    - patch
   - apiGroups:
     - ""
     resources:
@@ -1971,6 +1986,7 @@ rules:
     - get
     - create
     - update
+    - patch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -167,7 +167,7 @@ metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
     example/note: hello
-    kvoperator.io/template-hash: "4719987d6df533ac"
+    kvoperator.io/template-hash: bb21ba952ab6ff6f
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: big
@@ -365,7 +365,7 @@ metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
     example/note: hello
-    kvoperator.io/template-hash: "4719987d6df533ac"
+    kvoperator.io/template-hash: bb21ba952ab6ff6f
     kvoperator.io/initial-cluster: "big-0=https://big-0.big-peers.stores.svc.cluster.local:2380,big-1=https://big-1.big-peers.stores.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
@@ -564,7 +564,7 @@ metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
     example/note: hello
-    kvoperator.io/template-hash: "4719987d6df533ac"
+    kvoperator.io/template-hash: bb21ba952ab6ff6f
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: big

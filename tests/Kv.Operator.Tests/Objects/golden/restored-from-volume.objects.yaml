@@ -122,7 +122,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: b020dc0cde39820c
+    kvoperator.io/template-hash: fdcba2bb85ba908a
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
@@ -286,7 +286,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: b020dc0cde39820c
+    kvoperator.io/template-hash: fdcba2bb85ba908a
     kvoperator.io/recovery: "3"
   labels:
     app.kubernetes.io/name: kv-node
@@ -438,7 +438,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: b020dc0cde39820c
+    kvoperator.io/template-hash: fdcba2bb85ba908a
     kvoperator.io/initial-cluster: "copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
@@ -565,7 +565,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: b020dc0cde39820c
+    kvoperator.io/template-hash: fdcba2bb85ba908a
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy

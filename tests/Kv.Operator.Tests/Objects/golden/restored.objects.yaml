@@ -122,7 +122,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "6a2f123824e04e72"
+    kvoperator.io/template-hash: "852dfa70e792b1dc"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
@@ -325,7 +325,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "6a2f123824e04e72"
+    kvoperator.io/template-hash: "852dfa70e792b1dc"
     kvoperator.io/recovery: "3"
   labels:
     app.kubernetes.io/name: kv-node
@@ -495,7 +495,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "6a2f123824e04e72"
+    kvoperator.io/template-hash: "852dfa70e792b1dc"
     kvoperator.io/initial-cluster: "copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
@@ -637,7 +637,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "6a2f123824e04e72"
+    kvoperator.io/template-hash: "852dfa70e792b1dc"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy

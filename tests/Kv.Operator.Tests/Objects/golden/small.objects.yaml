@@ -122,7 +122,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: bc92e2e49427d7c7
+    kvoperator.io/template-hash: "3c17d9d97be0d3c7"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
@@ -248,7 +248,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: bc92e2e49427d7c7
+    kvoperator.io/template-hash: "3c17d9d97be0d3c7"
     kvoperator.io/initial-cluster: "demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
@@ -375,7 +375,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: bc92e2e49427d7c7
+    kvoperator.io/template-hash: "3c17d9d97be0d3c7"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo

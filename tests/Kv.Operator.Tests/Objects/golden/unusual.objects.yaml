@@ -122,7 +122,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: cbe358c670db0953
+    kvoperator.io/template-hash: "172d557fb3ec2d12"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
@@ -278,7 +278,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: cbe358c670db0953
+    kvoperator.io/template-hash: "172d557fb3ec2d12"
     kvoperator.io/initial-cluster: "demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
@@ -435,7 +435,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: cbe358c670db0953
+    kvoperator.io/template-hash: "172d557fb3ec2d12"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
