@@ -122,7 +122,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             VolumePreparation.Restore(pod, layout, create.Member, source);
         if (create.Start == PodStart.Survive && seen.Observed.Record.Recovery is { } recovery)
             VolumePreparation.Keep(pod, recovery);
-        await CreateAsync(await _memory.AddAsync(pod, layout, seen.Observed, stop), stop);
+        await CreateAsync(await _memory.AddAsync(pod, layout, seen.Observed.Volumes, stop), stop);
     }
 
     /// <summary>Dry-runs the new pod before deleting the old one, so that a rejected pod does not leave the member
@@ -134,7 +134,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         V1Pod trial = MemberPod.Build(layout, restart.Member, PodStart.Resume, "", isServing: true);
         trial.Metadata.Name = null;
         trial.Metadata.GenerateName = restart.Member + "-";
-        trial = await _memory.AddAsync(trial, layout, seen.Observed, stop);
+        trial = await _memory.AddAsync(trial, layout, seen.Observed.Volumes, stop);
         V1Pod? old = seen.Pods.FirstOrDefault(pod => pod.Uid() == restart.Uid);
         try
         {

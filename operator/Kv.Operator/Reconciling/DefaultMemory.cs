@@ -31,10 +31,11 @@ internal sealed class DefaultMemory(IKubernetesClient client)
         (found.Record is { ClusterId: 0, Recovery: null } && layout.Spec.Bootstrap?.FromEtcd is null);
 
     /// <summary>Returns the pod to create. Dry runs show the namespace's defaults and restrictions.</summary>
-    public async Task<V1Pod> AddAsync(V1Pod pod, ClusterLayout layout, ObservedCluster found, CancellationToken stop)
+    public async Task<V1Pod> AddAsync(
+        V1Pod pod, ClusterLayout layout, IEnumerable<ObservedVolume> volumes, CancellationToken stop)
     {
         string member = pod.GetLabel(Names.Member);
-        if (HasMemory(pod) || !found.Volumes.Any(volume => volume.Member == member && volume.HasDefaultMemory))
+        if (HasMemory(pod) || !volumes.Any(volume => volume.Member == member && volume.HasDefaultMemory))
             return pod;
 
         (V1Pod? plain, bool isOverQuota) = await DryRunAsync(pod, stop);

@@ -13,6 +13,7 @@ namespace Kv.Operator.Tests.Reconciling;
 /// kubelet removes them.</summary>
 public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKubernetesClient
 {
+    private readonly Dictionary<object, byte[]> _json = new(ReferenceEqualityComparer.Instance);
     private SortedDictionary<string, object> _objects = new(StringComparer.Ordinal);
     private List<(string Key, object? Object)> _journal = [];
     private long _version;
@@ -48,10 +49,10 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
     public void Change<TEntity>(string name, Action<TEntity> change)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        TEntity entity = KubernetesJson.Clone((TEntity)_objects[Key<TEntity>("default", name)]);
-        string before = KubernetesJson.Serialize(entity);
+        var stored = (TEntity)_objects[Key<TEntity>("default", name)];
+        TEntity entity = CopyOf(stored);
         change(entity);
-        if (KubernetesJson.Serialize(entity) != before)
+        if (!KubernetesJson.SerializeToUtf8Bytes(entity).AsSpan().SequenceEqual(JsonOf(stored)))
             Store(entity);
     }
 
@@ -92,7 +93,7 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
             bool isChosen = options.LabelSelector is not { } selector || selector.Split(',').All(each =>
                 entity.GetLabel(each.Split('=')[0]) == each.Split('=')[1]);
             if (isChosen)
-                list.Items.Add(KubernetesJson.Clone(entity));
+                list.Items.Add(CopyOf(entity));
         }
 
         return list;
@@ -182,7 +183,7 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
     {
         if (_objects.GetValueOrDefault(Key<TEntity>(@namespace, name)) is not TEntity there)
             throw Refusal(HttpStatusCode.NotFound, StatusReason.NotFound, $"{name} not found");
-        JsonObject merged = KubernetesJson.SerializeToNode(there).AsObject();
+        JsonObject merged = JsonNode.Parse(JsonOf(there))!.AsObject();
         Merge(merged, patch.Where(part => part.Key == "status" == (options.Subresource == "status")));
         TEntity changed = Read<TEntity>(merged);
         changed.Metadata.ResourceVersion = (string?)patch["metadata"]?["resourceVersion"]
@@ -225,8 +226,15 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
     private TEntity? Find<TEntity>(string? @namespace, string name)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         _objects.TryGetValue(Key<TEntity>(@namespace, name), out object? there)
-            ? KubernetesJson.Clone((TEntity)there)
+            ? CopyOf((TEntity)there)
             : null;
+
+    /// <summary>Stored objects never change and are read far more often than written.</summary>
+    private byte[] JsonOf(object stored) =>
+        _json.TryGetValue(stored, out var json) ? json : _json[stored] = KubernetesJson.SerializeToUtf8Bytes(stored);
+
+    private TEntity CopyOf<TEntity>(TEntity stored)
+        where TEntity : class => KubernetesJson.Deserialize<TEntity>(JsonOf(stored));
 
     private static TEntity Read<TEntity>(JsonObject json) => KubernetesJson.Deserialize<TEntity>(json.ToJsonString());
 

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
@@ -207,7 +208,7 @@ internal sealed class SnapshotHarness : IDisposable
             Name = $"{job.Name()}-pod",
             NamespaceProperty = "default",
             Labels = job.Spec.Template.Metadata!.Labels,
-            OwnerReferences = [new V1OwnerReference { Kind = "Job", Name = job.Name(), Uid = job.Uid() }],
+            OwnerReferences = [job.MakeOwnerReference()],
         },
         Status = new V1PodStatus
         {
