@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes;
 
-/// <summary>Options of a create, update or patch request.</summary>
+/// <summary>Options of a create or patch request.</summary>
 public sealed record WriteOptions
 {
     public static WriteOptions Default { get; } = new();
@@ -15,9 +15,6 @@ public sealed record WriteOptions
     /// <summary>Whether to run validation and admission without storing the result.</summary>
     public bool DryRun { get; init; }
 
-    /// <summary>How the server treats unknown fields: "Strict", "Warn" or "Ignore".</summary>
-    public string? FieldValidation { get; init; }
-
-    /// <summary>"status", "scale", "eviction"; null for the object itself.</summary>
+    /// <summary>"status", or null for the object itself.</summary>
     public string? Subresource { get; init; }
 }

@@ -1,7 +1,7 @@
 using System.ComponentModel;
-using Kv.Kubernetes;
+using k8s.Models;
 using Kv.Kubernetes.Crds;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 

@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using System.Text.Json;
-using Kv.Kubernetes;
+using k8s.Models;
 using Kv.Kubernetes.Crds;
-using Kv.Kubernetes.Models;
+using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 

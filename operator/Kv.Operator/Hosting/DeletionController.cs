@@ -1,13 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
-using Kv.Kubernetes;
+using k8s.Models;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
-using Kv.Kubernetes.Models;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Kv.Operator.Hosting;
 
@@ -23,16 +23,15 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
     private readonly Task _running;
 
     public DeletionController(
-        OperatorRuntime runtime, DeletionWatch deletions, IReadOnlyList<string> namespaces, ILogger logger)
+        OperatorRuntime runtime, DeletionWatch deletions, IOptions<OperatorOptions> settings, ILogger logger)
     {
         _deletions = deletions;
-        var followed = new InformerOptions { Namespaces = namespaces };
+        var followed = new InformerOptions { Namespaces = settings.Value.Namespaces };
         Follow<V1KvCluster>(runtime, followed);
         Follow<V1KvSnapshot>(runtime, followed);
         var options = new ControllerOptions
         {
             Name = "snapshotdeletion",
-            AutoAttachFinalizers = false,
             Informer = followed with { LabelSelector = SnapshotNames.JobLabel },
         };
         runtime.AddController(this, options, builder => builder.Filter = ChangeFilters.Any);
@@ -56,7 +55,7 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
     }
 
     private void Follow<TEntity>(OperatorRuntime runtime, InformerOptions options)
-        where TEntity : class, IKubernetesObject<V1ObjectMeta> =>
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         runtime.GetInformer<TEntity>(options).OnChange(change =>
         {
             if (runtime.Working.IsCompleted)

@@ -1,4 +1,4 @@
-using Kv.Kubernetes;
+using k8s.Models;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;

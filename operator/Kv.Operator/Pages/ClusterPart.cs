@@ -1,6 +1,5 @@
-using Kv.Kubernetes;
+using k8s.Models;
 using Kv.Kubernetes.Events;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;

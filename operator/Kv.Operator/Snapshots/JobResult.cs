@@ -1,7 +1,6 @@
 using System.Text.Json;
-using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
-using Kv.Operator.Reconciling;
+using k8s.Models;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 

@@ -1,4 +1,4 @@
-using Kv.Kubernetes;
+using k8s.Models;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;

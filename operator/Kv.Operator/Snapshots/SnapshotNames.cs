@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using Kv.Kubernetes;
+using k8s.Models;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;

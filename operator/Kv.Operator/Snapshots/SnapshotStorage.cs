@@ -1,5 +1,4 @@
-using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
@@ -61,7 +60,7 @@ public sealed class SnapshotStorage
         {
             Name = VolumeName,
             MountPath = MountPath,
-            ReadOnly = readOnly ? true : null,
+            ReadOnlyProperty = readOnly ? true : null,
         };
     }
 

@@ -1,4 +1,5 @@
-using Kv.Kubernetes;
+using k8s.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Reconciliation;
 
 namespace Kv.Operator.Tests.Kubernetes;

@@ -1,7 +1,7 @@
-using Kv.Kubernetes;
+using k8s.Models;
+using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Metrics;
-using Kv.Kubernetes.Models;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;

@@ -1,9 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
-using Kv.Kubernetes;
+using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
@@ -52,6 +51,20 @@ public sealed class GoldenTests
             Assert.Null(container.SecurityContext.Capabilities.Add);
         });
         Assert.All(pod.Spec.Volumes!, volume => Assert.Null(volume.HostPath));
+    }
+
+    /// <summary>An earlier operator computed these hashes. If one changes, an operator upgrade restarts members.
+    /// </summary>
+    [Theory]
+    [InlineData("small", "3c17d9d97be0d3c7")]
+    [InlineData("full", "bb21ba952ab6ff6f")]
+    [InlineData("restored", "852dfa70e792b1dc")]
+    [InlineData("unusual", "172d557fb3ec2d12")]
+    public void The_pods_of_an_earlier_operator_are_up_to_date(string name, string hash)
+    {
+        V1KvCluster copy = KubernetesJson.Clone(Layout(name).Cluster);
+
+        Assert.Equal(hash, MemberPod.HashOf(new ClusterLayout(copy, new OperatorDefaults())));
     }
 
     [Fact]
@@ -119,7 +132,7 @@ public sealed class GoldenTests
         KubernetesYaml.Deserialize<V1KvCluster>(File.ReadAllText(Path.Combine(Folder(), name + ".spec.yaml"))),
         new OperatorDefaults());
 
-    private static IEnumerable<IKubernetesObject<V1ObjectMeta>> ObjectsOf(ClusterLayout layout)
+    private static IEnumerable<k8s.IKubernetesObject<V1ObjectMeta>> ObjectsOf(ClusterLayout layout)
     {
         string seed = $"{layout.Name}-0";
         string joiner = $"{layout.Name}-1";
@@ -156,10 +169,10 @@ public sealed class GoldenTests
         return pod;
     }
 
-    private static string Write(IEnumerable<IKubernetesObject<V1ObjectMeta>> objects)
+    private static string Write(IEnumerable<k8s.IKubernetesObject<V1ObjectMeta>> objects)
     {
         var text = new StringBuilder();
-        foreach (IKubernetesObject<V1ObjectMeta> each in objects)
+        foreach (k8s.IKubernetesObject<V1ObjectMeta> each in objects)
         {
             JsonObject json = KubernetesJson.SerializeToNode<object>(each).AsObject();
             json.Remove("status");

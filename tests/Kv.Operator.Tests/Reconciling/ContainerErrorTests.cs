@@ -1,4 +1,4 @@
-using Kv.Operator.Reconciling;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Tests.Reconciling;
 

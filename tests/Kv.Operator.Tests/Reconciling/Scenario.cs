@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
-using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Kv.Kubernetes;
+using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;

@@ -1,6 +1,6 @@
-using Kv.Kubernetes;
+using k8s.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;

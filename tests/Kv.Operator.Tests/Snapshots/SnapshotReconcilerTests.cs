@@ -1,6 +1,5 @@
 using System.Text;
-using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;

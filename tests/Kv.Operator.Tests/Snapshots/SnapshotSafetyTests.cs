@@ -1,5 +1,5 @@
-using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
+using k8s.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Tests.Snapshots;

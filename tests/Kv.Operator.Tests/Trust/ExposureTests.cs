@@ -1,6 +1,5 @@
-using Kv.Kubernetes;
+using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Reconciling;

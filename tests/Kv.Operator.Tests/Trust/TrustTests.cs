@@ -1,11 +1,10 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
-using Kv.Operator.Reconciling;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Operator.Trust;
 using Kv.Testing;
@@ -43,8 +42,8 @@ public sealed class TrustTests : IDisposable
         _api.Add(new V1Service
         {
             Metadata = layout.OwnedMetadata(layout.ClientService),
-            Spec = { ClusterIP = "10.96.0.7" },
-            Status = { LoadBalancer = new() { Ingress = [new() { Hostname = "lb.example" }] } },
+            Spec = new() { ClusterIP = "10.96.0.7" },
+            Status = new() { LoadBalancer = new() { Ingress = [new() { Hostname = "lb.example" }] } },
         });
 
         using var leaf = X509Certificate2.CreateFromPem((await PrepareAsync(layout))!.Certificate);
