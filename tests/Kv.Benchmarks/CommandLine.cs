@@ -49,6 +49,11 @@ public sealed class CommandLine
     private readonly Option<int> _readPercent = Number("--read-percent", 80, "Share of reads in a mixed load.");
     private readonly Option<int> _watchers = Number("--watchers", 100, "Watchers, or leases kept alive.");
 
+    private readonly Option<bool> _untilInputEnds = new("--until-input-ends")
+    {
+        Description = "Stop early when the standard input is closed.",
+    };
+
     public RootCommand Build()
     {
         var root = new RootCommand("Puts a load on any server of etcd's API, and measures it.");
@@ -59,6 +64,8 @@ public sealed class CommandLine
         Add(root, "watch", "Puts, seen by many watchers.", (options, at) => new WatchLoad(options, at).RunAsync());
         Add(root, "gap", "Puts; tells the longest pause.", (options, at) => new GapLoad(options, at).RunAsync());
         Add(root, "lease-keepalive", "Keeps leases alive.", (options, at) => new LeaseLoad(options, at).RunAsync());
+        Add(root, "lease-expiry", "Puts while leases expire.", (options, at) => new ExpiryLoad(options, at).RunAsync());
+        Add(root, "unread", "Puts; watchers never read.", (options, at) => new UnreadLoad(options, at).RunAsync());
         root.Add(Frame());
         root.Add(Collector());
         return root;
@@ -70,7 +77,7 @@ public sealed class CommandLine
     private IEnumerable<Option> Options =>
     [
         _endpoints, _connections, _clients, _keyBytes, _valueBytes, _keys, _sequential, _total, _duration, _warmup,
-        _rate, _seed, _process, _span, _serializable, _readPercent, _watchers,
+        _rate, _seed, _process, _span, _serializable, _readPercent, _watchers, _untilInputEnds,
     ];
 
     private void Add(
@@ -145,5 +152,8 @@ public sealed class CommandLine
         Serializable = parsed.GetValue(_serializable),
         ReadPercent = parsed.GetValue(_readPercent),
         Watchers = parsed.GetValue(_watchers),
+        Interruption = parsed.GetValue(_untilInputEnds)
+            ? Task.Factory.StartNew(Console.In.ReadToEnd, TaskCreationOptions.LongRunning)
+            : null,
     };
 }

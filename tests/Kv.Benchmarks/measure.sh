@@ -2,8 +2,9 @@
 # prints medians and ratios. The caller sets scenarios (an array; each needs a function run_NAME) and members (a count).
 #
 # Settings:   PAIRS (5), WARMUP (300000) and REQUESTS (100000) of h2load, SECONDS_EACH of the timed ones (10),
-#             DATA (where data goes), SIDES ("ours etcd"; "etcd etcd" tries the script itself), KV_CACHE,
+#             DATA (where data goes), SIDES ("ours etcd"; "etcd etcd" tries the script; "ours" runs one side), KV_CACHE,
 #             KV_NODE (a published node; else it is published first, which takes minutes),
+#             KV_BENCH (a built kv-bench.dll; else it is built first),
 #             SERVER_CPUS and LOAD_CPUS (as for taskset: "0" and "1" keep servers and h2load from taking each other's time)
 # Each server is fresh for each run, with its data on the same disk. Every step has a time limit.
 
@@ -20,20 +21,27 @@ results=$data/results
 pids=()              # indexed by member number, starting at 1
 extra=()             # extra server flags
 headers=()           # extra h2load options
+cgroup=              # if set, member N runs in the cgroup $cgroup-N
 leader=1
 initial=
 
 finish() {
     stop_servers
+    remove_cgroups
     rm -rf "$data"
+}
+
+remove_cgroups() {
+    [ -z "$cgroup" ] || rmdir "$cgroup"-*
+    cgroup=
 }
 trap finish EXIT
 
 prepare() {
     etcd=$("$root/tests/tools/get-etcd.sh" 3.5.30)/usr/bin/etcd
-    dotnet build "$root/tests/Kv.Benchmarks" -c Release -v q --nologo >&2
+    [ -n "${KV_BENCH:-}" ] || dotnet build "$root/tests/Kv.Benchmarks" -c Release -v q --nologo >&2
     if [ -z "${KV_NODE:-}" ]; then bash "$root/tests/tools/publish-node.sh" "$data/node" >&2; fi
-    bench=(dotnet "$root/artifacts/bin/Kv.Benchmarks/release/kv-bench.dll")
+    bench=(dotnet "${KV_BENCH:-$root/artifacts/bin/Kv.Benchmarks/release/kv-bench.dll}")
     node=("${KV_NODE:-$data/node/kv-node}")
     "${bench[@]}" frame put > "$data/put.frame"
     "${bench[@]}" frame range > "$data/range.frame"
@@ -51,6 +59,7 @@ start_member() { # ours|etcd, number
     local program client peer
     if [ "$1" = ours ]; then program=("${node[@]}"); else program=("$etcd"); fi
     [ -z "${SERVER_CPUS:-}" ] || program=(taskset -c "$SERVER_CPUS" "${program[@]}")
+    [ -z "$cgroup" ] || program=(sh -c 'echo $$ > "$0/cgroup.procs" && exec "$@"' "$cgroup-$2" "${program[@]}")
     client=$(client_of "$2")
     peer=$(peer_of "$2")
     "${program[@]}" --name "m$2" --data-dir "$data/m$2" --log-level warn --quota-backend-bytes 8589934592 \
@@ -73,7 +82,7 @@ await_member() { # number
 }
 
 metric() { # member, name
-    curl -s --max-time 5 "http://$(client_of "$1")/metrics" | awk -v name="$2" '$1 == name { printf "%d", $2 }'
+    curl -s --max-time 5 "http://$(client_of "$1")/metrics" | awk -v name="$2" '$1 == name { printf "%.0f", $2 }'
 }
 
 start_servers() { # ours|etcd
@@ -122,7 +131,7 @@ cpu_ticks() {
 }
 
 # The leader's memory, in bytes.
-memory() { awk -v name="$1:" '$1 == name { print $2 * 1024 }' "/proc/${pids[$leader]}/status"; }
+memory() { awk -v name="$1:" '$1 == name { printf "%.0f\n", $2 * 1024 }' "/proc/${pids[$leader]}/status"; }
 
 note() { echo "$scenario $column $1 $2" >> "$results"; } # metric value
 
@@ -131,6 +140,10 @@ kv_bench() {
         > "$data/out" || { echo "kv-bench $*:" >&2; cat "$data/out" >&2; exit 1; }
 }
 told() { awk -v name="$1" '$1 == name { print $2 }' "$data/out"; }
+
+ctl() { "${etcd}ctl" --endpoints "$(client_of "$leader")" --command-timeout 590s "$@"; }
+revision() { metric "$leader" etcd_debugging_mvcc_current_revision; }
+compact() { ctl compaction --physical "$(revision)" > /dev/null; }
 
 h2load_run() { # method, frame
     # Servers run for months, so warm-up costs (compiling, growing) are not measured on either side.
@@ -220,7 +233,8 @@ run_scenarios() {
             # The order alternates between pairs.
             if [ $((pair % 2)) = 1 ]; then turns="0 1"; else turns="1 0"; fi
             for turn in $turns; do
-                side=${sides[$turn]}
+                side=${sides[$turn]:-}
+                [ -n "$side" ] || continue
                 rm -rf "$data"/m[0-9]*
                 column=first
                 [ "$turn" = 0 ] || column=second
@@ -229,6 +243,7 @@ run_scenarios() {
                 start_servers "$side"
                 "run_$scenario"
                 stop_servers
+                remove_cgroups
                 echo "$scenario, pair $pair of $PAIRS: $side done" >&2
             done
         done

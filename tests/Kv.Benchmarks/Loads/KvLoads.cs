@@ -8,8 +8,6 @@ namespace Kv.Benchmarks.Loads;
 /// <summary>Workloads for the KV service.</summary>
 public sealed class KvLoads(LoadOptions options, Connections connections)
 {
-    private const int SpreadBits = 10;
-
     private static readonly Method<byte[], byte[]> Put = Connections.Method("KV", "Put");
     private static readonly Method<byte[], byte[]> Range = Connections.Method("KV", "Range");
     private static readonly Method<byte[], byte[]> Txn = Connections.Method("KV", "Txn");
@@ -61,8 +59,10 @@ public sealed class KvLoads(LoadOptions options, Connections connections)
         var txn = new TxnRequest();
         for (int index = 0; index < options.Span; index++)
         {
-            // Keys within a transaction must be distinct, so each random key is offset by its index.
-            long key = options.Sequential || index == 0 ? _keys.Next(random) : (random.Next() << SpreadBits) + index;
+            // Keys within a transaction must be distinct, so each has a different remainder.
+            long key = options.Sequential
+                ? _keys.Next(random)
+                : (random.Next(options.Keys / options.Span) * options.Span) + index;
             var put = new PutRequest { Key = _keys.Key(key % options.Keys), Value = _keys.Value };
             txn.Success.Add(new RequestOp { RequestPut = put });
         }

@@ -44,4 +44,7 @@ public sealed record LoadOptions
 
     /// <summary>The number of watchers, or of leases in the lease workload.</summary>
     public int Watchers { get; init; }
+
+    /// <summary>If set, the run ends early when this task completes.</summary>
+    public Task? Interruption { get; init; }
 }

@@ -42,7 +42,7 @@ public sealed class LoadRun(LoadOptions options)
         await Task.Yield();
         var random = new Random(HashCode.Combine(options.Seed, client));
         ClientTally tally = _tallies[client];
-        while (!stop.IsCancellationRequested)
+        while (!stop.IsCancellationRequested && options.Interruption is not { IsCompleted: true })
         {
             long number = Interlocked.Increment(ref _started) - 1;
             if (number >= options.Total)

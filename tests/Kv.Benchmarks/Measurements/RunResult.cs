@@ -43,6 +43,7 @@ public sealed record RunResult(string What, TimeSpan Elapsed, LatencyHistogram L
         Line(text, "cpu_seconds", Text(cpu.TotalSeconds, "f2"));
         Line(text, "cpu_us_per_request", Text(cpu.TotalMicroseconds / Math.Max(1, Latencies.Count), "f1"));
         Line(text, "rss_bytes", $"{After.RssBytes}");
+        Line(text, "anonymous_bytes", $"{After.AnonymousBytes}");
         Line(text, "peak_rss_bytes", $"{After.PeakRssBytes}");
     }
 

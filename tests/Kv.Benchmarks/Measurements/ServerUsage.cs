@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Kv.Benchmarks.Measurements;
 
 /// <summary>The CPU and memory use of a local process, read from /proc.</summary>
-public sealed record ServerUsage(TimeSpan Cpu, long RssBytes, long PeakRssBytes)
+public sealed record ServerUsage(TimeSpan Cpu, long RssBytes, long PeakRssBytes, long AnonymousBytes)
 {
     // Fields 14 and 15 of /proc/PID/stat are the user and system time of all threads. Linux reports them in ticks of
     // 1/100 s.
@@ -22,7 +22,8 @@ public sealed record ServerUsage(TimeSpan Cpu, long RssBytes, long PeakRssBytes)
         return new ServerUsage(
             TimeSpan.FromSeconds((double)ticks / TicksPerSecond),
             Kilobytes(status, "VmRSS:") * KiB,
-            Kilobytes(status, "VmHWM:") * KiB);
+            Kilobytes(status, "VmHWM:") * KiB,
+            Kilobytes(status, "RssAnon:") * KiB);
     }
 
     private static long Kilobytes(string[] status, string name)
