@@ -23,8 +23,8 @@ internal sealed class LeaseExpiry(
     TimeSpan electionTimeout,
     NodeDiagnostics observation)
 {
-    // The limit on concurrent revocations, as in etcd.
-    private const int ParallelMax = 16;
+    // The limit on concurrent revocations. They share an fsync, and a client's write waits behind at most this many.
+    private const int ParallelMax = 256;
 
     // Leadership is checked this many times per expiry pass. The check is cheap, and a new leader must accept renewals
     // as soon as clients reach it.
@@ -54,10 +54,19 @@ internal sealed class LeaseExpiry(
         Task underWay = Task.CompletedTask;
         try
         {
-            for (int look = 1; await timer.WaitForNextTickAsync(stop); look++)
+            Task tick = timer.WaitForNextTickAsync(stop).AsTask();
+            for (int look = 1; ; look++)
             {
+                // During a mass expiry, the next pass starts as soon as the previous one ends.
+                bool isBehind = _expired.Count >= ParallelMax;
+                if (!isBehind || await Task.WhenAny(tick, underWay) == tick)
+                {
+                    await tick;
+                    tick = timer.WaitForNextTickAsync(stop).AsTask();
+                }
+
                 SyncLeadership();
-                if (look % TicksPerPass != 0 || !underWay.IsCompleted)
+                if (!underWay.IsCompleted || (!isBehind && look % TicksPerPass != 0))
                     continue;
                 await underWay; // rethrows any exception in this loop
                 if (await TryTakeAsync() is not 0 and var term)
@@ -74,11 +83,11 @@ internal sealed class LeaseExpiry(
     /// to do.</summary>
     private async ValueTask<ulong> TryTakeAsync()
     {
+        _expired.Clear();
+        _checkpoints.Clear();
         ulong term = clock.Term;
         if (term == 0 || clock.IsIdle || await leadership.ProveAsync() != term)
             return 0;
-        _expired.Clear();
-        _checkpoints.Clear();
         clock.TakeExpired(_expired);
         clock.TakeCheckpoints(_checkpoints);
         return term;

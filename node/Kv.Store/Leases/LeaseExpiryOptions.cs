@@ -3,16 +3,16 @@ namespace Kv.Store.Leases;
 /// <summary>Options for lease expiry and checkpoints on the leader.</summary>
 public sealed record LeaseExpiryOptions
 {
-    /// <summary>The maximum number of leases revoked per pass. Two passes per second revoke 1,000, which leaves room
-    /// for other writes during a mass expiry.</summary>
-    public int ExpiredMax { get; init; } = 500;
+    /// <summary>The maximum number of leases revoked per pass. Each pass confirms the leadership again.
+    /// </summary>
+    public int ExpiredMax { get; init; } = 2000;
 
     /// <summary>How long to wait before retrying the revocation of an expired lease.</summary>
     public TimeSpan RevokeRetry { get; init; } = TimeSpan.FromSeconds(7);
 
     /// <summary>A new leader spreads expiries to at most this many per second, which is below the revocation rate.
     /// </summary>
-    public int ExpiriesPerSecondMax { get; init; } = 750;
+    public int ExpiriesPerSecondMax { get; init; } = 25_000;
 
     /// <summary>How often the remaining TTL of long leases is replicated; null disables checkpoints.</summary>
     public TimeSpan? CheckpointInterval { get; init; } = TimeSpan.FromMinutes(5);
