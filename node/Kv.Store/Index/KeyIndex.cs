@@ -171,6 +171,22 @@ internal sealed class KeyIndex
         return isAnyKept;
     }
 
+    /// <summary>Visits the scan's next leaf, and collects the older revisions up to <paramref name="upTo"/> that a read
+    /// at <paramref name="shownAt"/> does not return.</summary>
+    public void CollectHidden(ref IndexScan scan, long upTo, long shownAt, List<Revision> hidden)
+    {
+        if (!MoveNext(ref scan, out IndexLeaf leaf, out int from, out int to) || leaf.PastCount == 0)
+            return;
+
+        foreach (ref readonly KeySlot slot in leaf.Slots[from..to])
+        {
+            if (slot.Past == KeySlot.NoPast)
+                continue;
+            Revision? shown = IsVisible(slot, shownAt, out KeyState state) ? state.Modified : null;
+            _past[slot.Past].Collect(upTo, except: shown, hidden);
+        }
+    }
+
     /// <summary>The memory used by keys and slots, excluding the table of older revisions.</summary>
     public long MeasureBytes() => MeasureBytes(_root);
 

@@ -60,6 +60,16 @@ internal sealed class PastRevisions
         return false;
     }
 
+    public void Collect(long upTo, Revision? except, List<Revision> found)
+    {
+        for (int index = 0; index < _count && _entries[index].Main <= upTo; index++)
+        {
+            var revision = new Revision(_entries[index].Main, _entries[index].Sub);
+            if (revision != except)
+                found.Add(revision);
+        }
+    }
+
     /// <summary>Whether the oldest revision is at or before <paramref name="main"/>.</summary>
     public bool BeginsBy(long main) => _entries[0].Main <= main;
 

@@ -1,3 +1,5 @@
+using Kv.Storage.Pages;
+
 namespace Kv.Store;
 
 /// <summary>Computes HashKV exactly as etcd does, so that members of a mixed cluster agree. The hash includes all rows
@@ -10,16 +12,59 @@ internal static class StoreHash
     public static KeyValueHash Compute(KeySpace space, in ReadPoint point, long revision)
     {
         var hash = new RowHash();
-        var group = new RowGroup();
         long shownAt = HasVisibleKey(space, point.Index, revision) ? revision : point.Compacted;
-        var old = new RowCursor(point.View, from: default);
-        while (group.Fill(ref old, point.View, point.Compacted))
-            AddOld(ref hash, space, point, group, shownAt);
+        if (IsCompactionFinished(point))
+        {
+            AddOldExcept(ref hash, point, FindHidden(space, point, shownAt));
+        }
+        else
+        {
+            var group = new RowGroup();
+            var old = new RowCursor(point.View, from: default);
+            while (group.Fill(ref old, point.View, point.Compacted))
+                AddOld(ref hash, space, point, group, shownAt);
+        }
 
         var cursor = new RowCursor(point.View, new Revision(Math.Max(point.Compacted + 1, 0), 0));
         while (cursor.MoveNext() && cursor.Revision.Main <= revision)
             hash.Add(cursor.Revision, cursor.IsDelete, point.View.Read(cursor.Value));
         return new KeyValueHash(hash.Value, point.Compacted, revision);
+    }
+
+    private static bool IsCompactionFinished(in ReadPoint point) =>
+        point.View.Pages.Read.TryOpenBucket(StoreBuckets.Name(StoreBucket.Meta), out Bucket meta) &&
+        meta.TryGet(MetaKeys.FinishedCompaction, out ReadOnlySpan<byte> value) &&
+        Revision.TryDecode(value, out Revision finished, out _) &&
+        finished.Main == point.Compacted;
+
+    // After a compaction has finished, the index has every row of the file. One pass over the keys that have older
+    // revisions then finds all rows to skip, which is much cheaper than a lookup for each row.
+    private static List<Revision> FindHidden(KeySpace space, in ReadPoint point, long shownAt)
+    {
+        var hidden = new List<Revision>();
+        var scan = new IndexScan(KeyRange.All);
+        while (!scan.IsDone)
+        {
+            lock (space.Gate)
+                point.Index.CollectHidden(ref scan, point.Compacted, shownAt, hidden);
+        }
+
+        scan.Dispose();
+        hidden.Sort();
+        return hidden;
+    }
+
+    private static void AddOldExcept(ref RowHash hash, in ReadPoint point, List<Revision> hidden)
+    {
+        int next = 0;
+        var cursor = new RowCursor(point.View, from: default);
+        while (cursor.MoveNext() && cursor.Revision.Main <= point.Compacted)
+        {
+            if (next < hidden.Count && hidden[next] == cursor.Revision)
+                next++;
+            else if (!cursor.IsDelete)
+                hash.Add(cursor.Revision, isDelete: false, point.View.Read(cursor.Value));
+        }
     }
 
     // Hashes rows up to the compaction revision. Tombstones are skipped, because older etcd versions do not keep the

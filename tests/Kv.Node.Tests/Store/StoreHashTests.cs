@@ -47,6 +47,29 @@ public sealed class StoreHashTests
     }
 
     [Fact]
+    public void Keys_changed_after_a_finished_compaction_are_found_in_every_leaf()
+    {
+        using var world = new StoreHarness();
+        var model = new NaiveStore();
+        IMessage[] requests =
+        [
+            .. Enumerable.Range(0, 600).Select(count => Some.Put($"{count * 7 % 500}")),
+            new CompactionRequest { Revision = 580 },
+            .. Enumerable.Range(0, 100).Select(count => Some.Put($"{count * 31 % 500}")),
+            Some.Delete("2", "3"),
+        ];
+        foreach (IMessage request in requests)
+        {
+            world.Apply(request);
+            model.Apply(request);
+        }
+
+        world.Settle();
+        foreach (long revision in (long[])[581, 650, model.Current])
+            Check(world, model, revision, cached: []);
+    }
+
+    [Fact]
     public void An_empty_store_has_the_known_hash()
     {
         using var world = new StoreHarness();
