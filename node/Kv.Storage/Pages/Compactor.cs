@@ -151,10 +151,11 @@ internal sealed class Compactor(PageFile file)
             return Going(0);
         }
 
-        _phase = Phase.Idle;
         file.Pool.Reclaim();
         bool isFreed = file.Pool.States.All(state => state.Meta.HighWater <= HighWater);
-        file.ShrinkToFit();
+        if (!file.ShrinkToFit())
+            return Going(0);
+        _phase = Phase.Idle;
         var progress = isFreed ? CompactionProgress.Done : CompactionProgress.WaitingForReaders;
         return new CompactionStep(progress, 0, file.FileBytes);
     }

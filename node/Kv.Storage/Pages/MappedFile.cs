@@ -67,6 +67,8 @@ internal sealed class MappedFile : IDisposable
         Length = length;
     }
 
+    public void Sync() => _file.Sync();
+
     /// <summary>Remaps the file if it has outgrown its mapping.</summary>
     public void Cover(long length)
     {

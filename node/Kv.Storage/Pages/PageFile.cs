@@ -196,9 +196,9 @@ public sealed class PageFile : IDisposable
         NoteInUseBytes();
     }
 
-    /// <summary>Truncates the file to the length that the pinned states need. They include the states of both meta
-    /// pages.</summary>
-    internal void ShrinkToFit()
+    /// <summary>Truncates the file towards the length that the pinned states need. They include the states of both
+    /// meta pages. Returns false if another step is needed.</summary>
+    internal bool ShrinkToFit()
     {
         long needed = 0;
         foreach (var state in _pool.States)
@@ -207,8 +207,17 @@ public sealed class PageFile : IDisposable
                 needed = Math.Max(needed, state.Meta.Length);
         }
 
+        // The last step includes the room that a commit adds when it grows the file. Otherwise it might never come.
+        if (_file.Length - needed > _options.GrowBytes + _options.ShrinkBytes)
+        {
+            _file.Shrink(_file.Length - _options.ShrinkBytes);
+            _file.Sync(); // or the file system would free the blocks of many steps together
+            return false;
+        }
+
         if (needed < _file.Length)
             _file.Shrink(needed);
+        return true;
     }
 
     private WriteTransaction BeginWrite(bool isCompacting)

@@ -13,6 +13,10 @@ public sealed record PageFileOptions
     /// <summary>The file grows by this much more than is needed now, as etcd's does.</summary>
     public long GrowBytes { get; init; } = 16L << 20;
 
+    /// <summary>Defragmentation truncates the file by this much per step. Freeing blocks delays every fsync on the file
+    /// system, by about 300 ms per GiB on ext4.</summary>
+    public long ShrinkBytes { get; init; } = 4L << 20;
+
     /// <summary>Whether each commit writes the free list. If not (as in etcd), commits write less, but opening the file
     /// scans the whole tree.</summary>
     public bool StoreFreeList { get; init; }

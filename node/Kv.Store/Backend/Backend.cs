@@ -266,9 +266,8 @@ public sealed class Backend : IBucketReader, IDisposable
     internal void AddRow(Revision revision, bool isDelete, PendingBytes value) =>
         _active.AddRow(revision, isDelete, value);
 
-    /// <summary>Queues compacted rows for deletion in the next commit. A compaction's last rows are committed
-    /// immediately, because a client may be waiting. Thread-safe.</summary>
-    internal void Prune(PrunedRows rows)
+    /// <summary>Queues compacted rows for deletion in the next commit. Thread-safe.</summary>
+    internal void Prune(PrunedRows rows, bool commitsNow)
     {
         lock (_gate)
         {
@@ -277,7 +276,7 @@ public sealed class Backend : IBucketReader, IDisposable
             _pruned.Add(rows);
         }
 
-        if (rows.Finished is not null)
+        if (commitsNow)
             _options.CommitLane.Post(_commit);
     }
 

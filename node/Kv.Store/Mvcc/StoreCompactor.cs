@@ -12,18 +12,24 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     private const int IndexStepSlots = 256;
     private const int PrunedPerCommit = 10_000;
 
+    // A commit rewrites the rows that share a page with a deleted one, and the WAL's fsync waits behind that write.
+    private const long RewrittenBytesMax = 1 << 20;
+
     private readonly KeyIndex _index = space.Index;
     private readonly ReadEpochs _epochs = space.Epochs;
     private readonly StoreFile _file = space.Backend.File;
     private readonly Queue<CompactionJob> _waiting = new();
     private readonly RowGroup _group = new();
-    private List<(Revision Revision, bool IsDelete)> _dead = [];
+
+    // Reused, because allocating a list of this size for each commit triggers full garbage collections.
+    private readonly List<(Revision Revision, bool IsDelete)> _dead = [];
     private CompactionJob? _current;
     private byte[] _nextKey = [];
     private Revision _nextRow;
     private RowHash _hash;
     private bool _isAnyKept;
     private long _deleted;
+    private long _rewrittenBytes;
     private int _unfinished;
 
     public CompactionHashes Hashes { get; } = new();
@@ -42,6 +48,8 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
         if (_current is null)
             StartNext();
     });
+
+    private bool IsCommitFull => _dead.Count >= PrunedPerCommit || _rewrittenBytes >= RewrittenBytesMax;
 
     private void StartNext()
     {
@@ -89,9 +97,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
 
         var cursor = new RowCursor(view, _nextRow);
         bool isMore = true;
-        for (long rows = 0;
-            rows < options.StepRows && isMore && _dead.Count < PrunedPerCommit;
-            rows += RowGroup.RowsMax)
+        for (long rows = 0; rows < options.StepRows && isMore && !IsCommitFull; rows += RowGroup.RowsMax)
         {
             isMore = _group.Fill(ref cursor, view, job.Revision);
             if (isMore)
@@ -102,7 +108,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
         options.Observer?.OnStepped();
         if (!isMore)
             Prune(job.Revision, Finish);
-        else if (_dead.Count >= PrunedPerCommit)
+        else if (IsCommitFull)
             Prune(finished: null, RowStep);
         else
             lane.Post(RowStep);
@@ -122,6 +128,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
             }
         }
 
+        bool isAnyDead = isKept[.._group.Count].Contains(false);
         for (int index = 0; index < _group.Count; index++)
         {
             (Revision revision, bool isDelete, ValueSlice row) = _group.Rows[index];
@@ -131,6 +138,8 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
                 _hash.Add(revision, isDelete, view.Read(row));
             if (!isKept[index])
                 _dead.Add((revision, isDelete));
+            else if (isAnyDead)
+                _rewrittenBytes += row.Length;
         }
 
         Revision last = _group.Rows[_group.Count - 1].Revision;
@@ -139,10 +148,18 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
 
     private void Prune(long? finished, Action next)
     {
-        List<(Revision Revision, bool IsDelete)> dead = _dead;
-        _dead = [];
-        _deleted += dead.Count;
-        space.Backend.Prune(new PrunedRows(_file, dead, finished, () => lane.Post(next)));
+        _deleted += _dead.Count;
+
+        // A client may be waiting for the last rows. Small commits would be too slow at one per batch interval.
+        bool commitsNow = finished is not null || _rewrittenBytes >= RewrittenBytesMax;
+        _rewrittenBytes = 0;
+        space.Backend.Prune(new PrunedRows(_file, _dead, finished, () => lane.Post(Resume)), commitsNow);
+
+        void Resume()
+        {
+            _dead.Clear();
+            next();
+        }
     }
 
     private void Finish()

@@ -38,6 +38,37 @@ public sealed class CompactionTests
     }
 
     [Fact]
+    public void The_file_is_truncated_in_small_steps_and_survives_a_crash_between_them()
+    {
+        var random = new Random(1);
+        using var disk = new SimulatedDisk(random);
+        PageFileOptions options = Options with { ShrinkBytes = 1 << 16 };
+        var model = new BucketModel();
+        using (var file = PageFile.Open(disk, TestFiles.Path, options))
+        {
+            Fill(file, model, random, bytes: 3_000_000, valueBytesMax: 2000);
+            DeleteAll(file, model, _ => random.Next(10) < 9);
+            using var raw = disk.Open(TestFiles.Path, Kv.Storage.FileAccessMode.Read);
+            for (int step = 0, cuts = 0; cuts < 10; step++)
+            {
+                Assert.InRange(step, 0, 1000);
+                long before = raw.Length;
+                Assert.Equal(CompactionProgress.Going, file.CompactSome(64).Progress);
+                Assert.InRange(before - raw.Length, long.MinValue, options.ShrinkBytes);
+                if (raw.Length >= before)
+                    continue;
+                using var write = file.BeginWrite();
+                PutMany(write.Root, model, $"cut{cuts++}", 20);
+                write.Commit();
+            }
+        }
+
+        disk.Crash();
+        using var reopened = PageFile.Open(disk, TestFiles.Path, options);
+        AssertHolds(reopened, model);
+    }
+
+    [Fact]
     public void Nested_buckets_are_moved_too()
     {
         using var disk = new SimulatedDisk(new Random(1));

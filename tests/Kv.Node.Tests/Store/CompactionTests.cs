@@ -9,6 +9,27 @@ namespace Kv.Node.Tests.Store;
 public sealed class CompactionTests
 {
     [Fact]
+    public void Scattered_deletions_are_spread_over_small_commits()
+    {
+        using var world = new StoreHarness();
+        for (int count = 0; count < 2000; count++)
+        {
+            world.Put($"kept{count}", new string('x', 1700));
+            world.Put("overwritten");
+        }
+
+        world.Settle();
+        world.Apply(new CompactionRequest { Revision = world.Store.CurrentRevision });
+        int commits = 0;
+        for (int step = 0; step < 1000 && !world.Store.IsCompactionIdle; step++)
+            commits += !world.CompactionLane.RunOne() && world.CommitLane.RunOne() ? 1 : 0;
+
+        Assert.True(world.Store.IsCompactionIdle);
+        Assert.Equal(1 + 4, commits); // the compact revision, then 3.3 MiB of rewritten rows
+        Assert.Equal(2001, Rows(world).Split(' ').Length);
+    }
+
+    [Fact]
     public void Superseded_revisions_are_deleted_from_the_page_file()
     {
         using var world = new StoreHarness();
