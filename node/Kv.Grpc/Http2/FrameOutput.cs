@@ -6,6 +6,10 @@ namespace Kv.Grpc.Http2;
 /// write.</summary>
 internal sealed class FrameOutput
 {
+    // The transport's own blocks have 4 KiB. Each costs a lock, a pool operation and an I/O vector.
+    private const int BulkBytesMin = 16 * 1024;
+    private const int BulkBufferBytes = 64 * 1024;
+
     private PipeWriter? _transport;
     private Memory<byte> _room;
     private int _used;
@@ -35,7 +39,7 @@ internal sealed class FrameOutput
             bytes = bytes[room.Length..];
             _used += room.Length;
             End();
-            _room = _transport!.GetMemory();
+            _room = _transport!.GetMemory(Written >= BulkBytesMin ? BulkBufferBytes : 0);
         }
     }
 

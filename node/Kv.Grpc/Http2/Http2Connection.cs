@@ -24,8 +24,8 @@ namespace Kv.Grpc.Http2;
     Justification = "The connection ends itself, and its session with it.")]
 internal sealed class Http2Connection : IThreadPoolWorkItem
 {
-    // The socket transport buffers this many bytes before it pauses the writer.
-    private const int UnflushedMax = 64 * 1024;
+    // The size of one write to the socket transport. Each write costs a thread switch.
+    private const int UnflushedMax = 256 * 1024;
 
     private readonly ConnectionContext _connection;
     private readonly CallApplication _application;

@@ -28,9 +28,7 @@ internal sealed class KvReadHandler(
     // Responses up to this size are written in one piece. A connection's pipe buffers about this much anyway.
     private const int WholeBytesMax = 64 * 1024;
     private const int PieceBytes = 32 * 1024;
-
-    // The most bytes of a chunked response that are in flight at once.
-    private const int InFlightBytes = WholeBytesMax + (2 * PieceBytes);
+    private const int LargePieceBytes = 128 * 1024;
 
     private static readonly Method<byte[], RangeReply> RangeStreamMethod = new(
         MethodType.ServerStreaming,
@@ -133,7 +131,7 @@ internal sealed class KvReadHandler(
         RangeReply answer = store.Range(request, headers.ForReply());
         error = Recheck(caller, answer.Error);
         bool isWhole = answer.EncodedBytes <= WholeBytesMax;
-        if (error == KvError.None && !isWhole && !call.TryHold(answer.HeldBytes + InFlightBytes))
+        if (error == KvError.None && !isWhole && !call.TryHold(answer.HeldBytes + InFlightBytes(answer)))
             error = KvError.Overloaded;
         if (error == KvError.None && isWhole)
             answer.WriteTo(reply);
@@ -145,6 +143,13 @@ internal sealed class KvReadHandler(
         return new ValueTask<Status>(GrpcErrors.ToStatus(error));
     }
 
+    // Larger pieces need fewer thread switches, but a slow client holds more memory.
+    private static int PieceBytesOf(RangeReply answer) =>
+        answer.EncodedBytes >= 4 * LargePieceBytes ? LargePieceBytes : PieceBytes;
+
+    // The most bytes of a chunked response that are in flight at once.
+    private static int InFlightBytes(RangeReply answer) => WholeBytesMax + (2 * PieceBytesOf(answer));
+
     private static async ValueTask<Status> StreamWholeAsync(RangeReply answer, MessageWriter reply)
     {
         using (answer)
@@ -152,7 +157,7 @@ internal sealed class KvReadHandler(
             reply.DeclareLength(answer.EncodedBytes);
             while (true)
             {
-                int copied = answer.CopyTo(reply.GetSpan(PieceBytes));
+                int copied = answer.CopyTo(reply.GetSpan(PieceBytesOf(answer)));
                 if (copied == 0)
                     return Status.DefaultSuccess;
                 reply.Advance(copied);

@@ -40,9 +40,9 @@ public readonly struct Bucket
     /// a search.</summary>
     public bool TryGet(scoped ReadOnlySpan<byte> key, ref BucketSeekHint finger, out ReadOnlySpan<byte> value)
     {
-        if (!finger.TryStepTo(key))
+        if (!finger.TryStepTo(key, State))
         {
-            Page leaf = FindLeaf(key);
+            Page leaf = FindLeaf(key, out Page parent, out int child);
             int index = leaf.SearchLeaf(key, out bool isExact);
             if (!isExact || leaf.IsBucket(index))
             {
@@ -50,7 +50,7 @@ public readonly struct Bucket
                 return false;
             }
 
-            finger = new BucketSeekHint(leaf, index);
+            finger = new BucketSeekHint(leaf, index, parent, child);
         }
 
         value = finger.Value;
@@ -79,14 +79,21 @@ public readonly struct Bucket
     internal Bucket Open(Page leaf, int index) =>
         new(_transaction, BucketHeader.Parse(State, leaf.Id, leaf.LeafValue(index)));
 
-    private Page FindLeaf(ReadOnlySpan<byte> key)
+    private Page FindLeaf(ReadOnlySpan<byte> key) => FindLeaf(key, out _, out _);
+
+    // If the root is a leaf, it is returned as its own parent.
+    private Page FindLeaf(ReadOnlySpan<byte> key, out Page parent, out int child)
     {
         var page = RootPage();
+        parent = page;
+        child = 0;
         for (int depth = 0; !page.IsLeaf; depth++)
         {
             if (depth == DepthMax)
                 State.ThrowCorrupt(page.Id, "the B+tree contains a cycle");
-            page = State.GetPage(page.Child(page.SearchBranch(key)));
+            parent = page;
+            child = page.SearchBranch(key);
+            page = State.GetPage(page.Child(child));
         }
 
         return page;

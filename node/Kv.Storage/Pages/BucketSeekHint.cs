@@ -5,24 +5,43 @@ namespace Kv.Storage.Pages;
 public ref struct BucketSeekHint
 {
     private readonly Page _leaf;
+    private readonly Page _parent;
+    private readonly int _child;
     private readonly int _count;
     private int _index;
 
-    internal BucketSeekHint(Page leaf, int index)
+    internal BucketSeekHint(Page leaf, int index, Page parent, int child)
     {
         _leaf = leaf;
+        _parent = parent;
+        _child = child;
         _count = leaf.Count;
         _index = index;
     }
 
     internal readonly ReadOnlySpan<byte> Value => _leaf.LeafValue(_index);
 
-    internal bool TryStepTo(scoped ReadOnlySpan<byte> key)
+    internal bool TryStepTo(scoped ReadOnlySpan<byte> key, CommittedState state)
     {
         int next = _index + 1;
-        if (next >= _count || !_leaf.LeafKey(next).SequenceEqual(key) || _leaf.IsBucket(next))
+        if (next == _count)
+            return TryStepToNextLeaf(key, state);
+        if (next > _count || !_leaf.LeafKey(next).SequenceEqual(key) || _leaf.IsBucket(next))
             return false;
         _index = next;
+        return true;
+    }
+
+    // With values of 1 KiB, every third step leaves the leaf.
+    private bool TryStepToNextLeaf(scoped ReadOnlySpan<byte> key, CommittedState state)
+    {
+        int child = _child + 1;
+        if (_parent.IsLeaf || child >= _parent.Count || !_parent.BranchKey(child).SequenceEqual(key))
+            return false;
+        Page leaf = state.GetPage(_parent.Child(child));
+        if (!leaf.IsLeaf || leaf.Count == 0 || !leaf.LeafKey(0).SequenceEqual(key) || leaf.IsBucket(0))
+            return false;
+        this = new BucketSeekHint(leaf, 0, _parent, child);
         return true;
     }
 }

@@ -33,7 +33,7 @@ internal sealed class IndexLeaf : IndexNode
     {
         int count = Count;
         if (count == _slots.Length)
-            Array.Resize(ref _slots, count + (count >> 2) + 4);
+            Array.Resize(ref _slots, GrownCapacity(count));
         _slots.AsSpan(position, count - position).CopyTo(_slots.AsSpan(position + 1));
         _slots[position] = slot;
         Keys.Insert(position, key);
@@ -54,11 +54,19 @@ internal sealed class IndexLeaf : IndexNode
     {
         int cut = _isAscending && _lastInsert > 0 ? Math.Min(_lastInsert + 1, Count - 1) : Count / 2;
         separator = Keys.ShortestBetween(cut);
-        var right = new IndexLeaf { Keys = Keys.Slice(cut, Count), _slots = Slots[cut..].ToArray() };
-        if (_isAscending && cut == Count - 1)
-            right._lastInsert = 0;
+        bool isAppending = _isAscending && cut == Count - 1;
+        var right = new IndexLeaf
+        {
+            Keys = Keys.Slice(cut, Count),
+            _slots = new KeySlot[isAppending ? Count : GrownCapacity(Count - cut)],
+            _lastInsert = isAppending ? 0 : -1,
+        };
+        Slots[cut..].CopyTo(right._slots);
 
-        _slots = Slots[..cut].ToArray();
+        // Both parts keep room to grow. In a large index, every replaced array is old garbage, which only a full
+        // collection frees.
+        if (cut < _slots.Length / 2)
+            _slots = Slots[..cut].ToArray();
         Keys = Keys.Slice(0, cut);
         _lastInsert = cut - 1;
         Summarize();
@@ -91,4 +99,7 @@ internal sealed class IndexLeaf : IndexNode
             NewestMain = Math.Max(NewestMain, slot.Main);
         }
     }
+
+    // A leaf has one key too many just before it splits.
+    private static int GrownCapacity(int count) => Math.Min(count + (count >> 2) + 4, Math.Max(KeysMax, count) + 1);
 }

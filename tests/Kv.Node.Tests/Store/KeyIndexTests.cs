@@ -76,6 +76,21 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    public void Inserting_into_full_leaves_leaves_little_garbage()
+    {
+        const int Leaves = 200;
+        var index = new KeyIndex();
+        long main = 2;
+        for (int number = 0; number < Leaves * IndexLeaf.KeysMax; number++)
+            index.Put(Encoding.ASCII.GetBytes($"{number:d8}"), new Revision(main++, 0));
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        for (int number = 10; number < Leaves * IndexLeaf.KeysMax; number += IndexLeaf.KeysMax / 4)
+            index.Put(Encoding.ASCII.GetBytes($"{number:d8}+"), new Revision(main++, 0));
+        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / Leaves, 0, 11_000);
+    }
+
+    [Fact]
     public void Overwriting_a_key_costs_little_more_than_the_revision_kept()
     {
         var index = new KeyIndex();
