@@ -60,6 +60,8 @@ public sealed class Replica
     /// a snapshot.</summary>
     public Action<ulong>? Compacted { get; init; }
 
+    private bool IsLogFull => _raft.LogBytes > _options.LogBytesMax;
+
     public void Handle(ReadOnlySpan<ReplicaEvent> events)
     {
         foreach (ref readonly ReplicaEvent happened in events)
@@ -150,8 +152,21 @@ public sealed class Replica
     private void OnReceived(Message message)
     {
         // Ignore a snapshot message that came without its database file, because there would be nothing to install.
-        if (message.Type != MessageType.Snapshot)
+        if (message.Type != MessageType.Snapshot && !LacksRoomFor(message))
             _raft.Step(message);
+    }
+
+    // Raft tolerates lost messages, and heartbeats still arrive. A member with nothing left to apply drops nothing,
+    // because it may need further entries before it can commit the ones it has.
+    private bool LacksRoomFor(Message message)
+    {
+        if (message.Entries.IsEmpty || !IsLogFull || _raft.Applied >= _raft.Committed)
+            return false;
+
+        // A lost proposal is not sent again, so small ones, such as lease revocations, are always taken.
+        const int SmallBytes = 4096;
+        return message.Type == MessageType.Append
+            || (message.Type == MessageType.Propose && message.Entries.Span[0].Bytes > SmallBytes);
     }
 
     private void OnPersisted(RaftBatch turn)
@@ -225,7 +240,7 @@ public sealed class Replica
     // Those that Raft does not yet know to be applied go with the next snapshot.
     private void Compact()
     {
-        ulong index = Math.Min(_compactTo, _sends.OldestIndex ?? ulong.MaxValue);
+        ulong index = IsLogFull ? _compactTo : Math.Min(_compactTo, _sends.OldestIndex ?? ulong.MaxValue);
         if (_raft.LogBytes <= _options.SlowMemberBytesMax)
             index = Math.Min(index, _raft.SlowestMatch ?? ulong.MaxValue);
         ulong first = _raft.FirstIndex;

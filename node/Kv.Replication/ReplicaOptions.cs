@@ -21,6 +21,10 @@ public sealed record ReplicaOptions(
     /// </summary>
     public long SlowMemberBytesMax { get; init; } = 64 * 1024 * 1024;
 
+    /// <summary>The size at which the log in memory is full. The member then takes entries from its peers only as fast
+    /// as it applies them, and keeps none for a member that is receiving a snapshot.</summary>
+    public long LogBytesMax { get; init; } = long.MaxValue;
+
     /// <summary>How long the entries after a snapshot are kept once it has been sent. etcd uses 30 s.</summary>
     public TimeSpan SnapshotKept { get; init; } = TimeSpan.FromSeconds(30);
 }

@@ -16,6 +16,7 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
 
     private readonly long[] _refused = new long[Enum.GetValues<CallLimit>().Length];
     private Cells _cells;
+    private volatile bool _isMemoryFull;
 
     public CallLimits Limits => limits;
 
@@ -26,6 +27,23 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
 
     /// <summary>The bytes reserved by calls in flight.</summary>
     public long Bytes => Volatile.Read(ref _cells.Bytes);
+
+    /// <summary>Whether stored data has nearly filled the memory.</summary>
+    public bool IsMemoryFull
+    {
+        get => _isMemoryFull;
+        set => _isMemoryFull = value;
+    }
+
+    /// <summary>Admits a call that may store more data. A rejection counts under <see cref="CallLimit.Bytes"/>.
+    /// </summary>
+    public bool TryGrow()
+    {
+        if (!_isMemoryFull)
+            return true;
+        Interlocked.Increment(ref _refused[(int)CallLimit.Bytes]);
+        return false;
+    }
 
     /// <summary>Calls refused so far because of this limit.</summary>
     public long Refused(CallLimit limit) => Interlocked.Read(ref _refused[(int)limit]);

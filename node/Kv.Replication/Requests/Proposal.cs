@@ -86,6 +86,13 @@ public sealed class Proposal : IValueTaskSource<KvError>
         MayBePooled = !entryMayStillCome;
     }
 
+    /// <summary>Drops the request and the response, which a pooled proposal would otherwise keep in memory.</summary>
+    internal void Clear()
+    {
+        Entry = default;
+        Reply.Clear();
+    }
+
     internal void EnterBacklog() => IsInBacklog = true;
 
     /// <summary>Clears the backlog flag and returns whether it was set.</summary>

@@ -45,6 +45,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
             Backlog.End();
         if (!proposal.MayBePooled || Volatile.Read(ref _pooled) >= PooledMax)
             return;
+        proposal.Clear();
         Interlocked.Increment(ref _pooled);
         _pool.Enqueue(proposal);
     }

@@ -24,10 +24,12 @@ internal sealed class LeaseGrpcService(
     {
         Caller caller = gate.RequireUser(context);
         GrpcErrors.ThrowIfRefused(LeaseStore.CheckTtl(request.TTL));
-        if (quota.Check(QuotaCost.LeaseGrant) != KvError.None)
+        KvError room = quota.Check(QuotaCost.LeaseGrant);
+        if (room != KvError.None)
         {
-            await quota.RaiseAsync();
-            throw GrpcErrors.ToException(KvError.NoSpace);
+            if (room == KvError.NoSpace)
+                await quota.RaiseAsync();
+            throw GrpcErrors.ToException(room);
         }
 
         if (request.ID == 0)

@@ -1,4 +1,5 @@
 using Etcdserverpb;
+using Kv.Grpc;
 using Kv.Store;
 
 namespace Kv.Server.Calls;
@@ -16,11 +17,16 @@ internal sealed class Quota(Backend backend, AlarmStore alarms, RequestProposer 
 
     public long Bytes => quotaBytes;
 
+    /// <summary>If set, requests that add data are also rejected while the memory is full.</summary>
+    public CallBudget? Memory { get; init; }
+
     /// <summary>Checks whether a request that could add <paramref name="cost"/> bytes may be proposed.</summary>
     public KvError Check(long cost)
     {
         if (cost == 0)
             return KvError.None;
+        if (Memory?.TryGrow() == false)
+            return KvError.Overloaded;
         if (QuotaCost.Fits(cost, backend.FileBytes, quotaBytes))
             return alarms.HasNoSpace ? KvError.NoSpace : KvError.None;
         Volatile.Write(ref _lacksRoom, 1);

@@ -117,7 +117,7 @@ internal static class FlagList
             "checks, Status, MemberList and Compact are not counted. Not an etcd flag."),
         Count("max-bytes-in-flight", "0",
             "Maximum total size in bytes of requests and responses in flight; only those above 4 KiB are counted. A " +
-            "call that would exceed the limit is refused. 0 means a quarter of the memory. Not an etcd flag."),
+            "call that would exceed the limit is refused. 0 means a twelfth of the memory. Not an etcd flag."),
         Count("max-connection-bytes-in-flight", "0",
             "Like --max-bytes-in-flight, but for one client connection. 0 means half of that limit. Not an etcd flag."),
         Duration("grpc-keepalive-min-time", "5s", "Minimum time between a client's pings.")

@@ -1,21 +1,37 @@
 using Kv.Grpc;
+using Kv.Raft;
+using Kv.Replication;
 using Kv.Server.Calls;
 using Kv.Server.Configuration;
 using Kv.Store;
+using Kv.Store.Watching;
 
 namespace Kv.Server.Startup;
 
-/// <summary>The default memory limits for calls. They should be reached only when memory is nearly exhausted. etcd uses
-/// more memory per call, so it would already have crashed under that load.</summary>
+/// <summary>Divides the memory among the calls, the Raft log, the database's batches and the watches. Each constant
+/// named Part is a divisor of the heap's limit.</summary>
 internal static class MemoryLimits
 {
     // A call uses about 10 KiB for its stream, its proposal, and two pipes with one block each.
     private const int CallBytes = 16 * 1024;
 
-    // Per-call overhead may use half of the memory, and request payloads a quarter. Each payload is held twice: in the
-    // connection's buffer until the response is sent, and in the Raft log.
+    // Per-call overhead may use half of the memory, and request payloads a twelfth. Each payload is held twice: in the
+    // connection's buffer until the response is sent, and in the Raft log. The leader's log holds those of all members.
     private const int CallsPart = 2;
-    private const int BytesPart = 4;
+    private const int BytesPart = 12;
+
+    // The Raft log in memory: the entries in progress, those since the last snapshot, and those kept for catching up.
+    private const int LogPart = 3;
+    private const int SnapshotPart = 24;
+    private const int SlowMemberPart = 6;
+
+    // Three batches can wait for the database file, and a commit copies two of them twice outside the heap.
+    private const int BatchPart = 64;
+    private const int WatchPart = 16;
+
+    // Applied entries stay in memory on an idle member, so they are limited on large machines too.
+    private const long AppliedBytesMax = 48 << 20;
+    private const long SlowMemberBytesMax = 256 << 20;
 
     // A write's response can take four times its size in memory. It is built in a buffer that grows by doubling, copied
     // to a second buffer, and then copied to the connection.
@@ -24,7 +40,8 @@ internal static class MemoryLimits
     private const int CallsLeast = 5000;
     private const int LargeRequestsMin = 16;
 
-    /// <summary>The container's memory limit, or else the machine's memory.</summary>
+    /// <summary>The heap's limit: three quarters of the container's memory limit, or else the machine's memory.
+    /// </summary>
     public static long MemoryBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>The maximum size of the response to a write.</summary>
@@ -41,4 +58,33 @@ internal static class MemoryLimits
         return new CallLimits(
             limits.RequestsInFlightMax ?? (int)calls, bytes, limits.ConnectionBytesInFlightMax ?? (bytes / 2));
     }
+
+    public static RaftOptions Fit(RaftOptions options, long memoryBytes) => options with
+    {
+        UncommittedBytesMax = Math.Min(options.UncommittedBytesMax, memoryBytes / LogPart),
+        InflightBytesMax = Math.Min(options.InflightBytesMax, memoryBytes / BytesPart),
+        HeldBytesMax = Math.Min(options.HeldBytesMax, memoryBytes / BytesPart),
+    };
+
+    public static ReplicaOptions Fit(ReplicaOptions options, long memoryBytes) => options with
+    {
+        CatchUpBytesMax = Math.Min(AppliedBytesMax, memoryBytes / SnapshotPart),
+        SlowMemberBytesMax = Math.Min(SlowMemberBytesMax, memoryBytes / SlowMemberPart),
+        LogBytesMax = memoryBytes / LogPart,
+    };
+
+    public static CheckpointOptions Fit(CheckpointOptions options, long memoryBytes) =>
+        options with { BytesMax = Math.Min(AppliedBytesMax, memoryBytes / SnapshotPart) };
+
+    public static BackendOptions Fit(BackendOptions options, long memoryBytes) => options with
+    {
+        BatchBytesMax = Math.Min(options.BatchBytesMax, memoryBytes / BatchPart),
+        PendingBytesMax = Math.Min(options.PendingBytesMax, memoryBytes / BatchPart),
+    };
+
+    public static WatchLimits Fit(WatchLimits limits, long memoryBytes) => limits with
+    {
+        TotalPendingBytesMax = Math.Min(limits.TotalPendingBytesMax, memoryBytes / WatchPart),
+        PublishedBytesMax = Math.Min(limits.PublishedBytesMax, memoryBytes / BatchPart),
+    };
 }

@@ -142,6 +142,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             keeper.RunAsync(_stop.Token),
             replicated.QuotaMonitor.RunAsync(services.Quota, _stop.Token),
             CreateCompactor(store, replicated, services).RunAsync(_stop.Token),
+            WatchMemory(store.Kv, services.Budget),
             news.RunAsync(_stop.Token),
             services.RequireLeaderStreams.RunAsync(_stop.Token),
             WatchVersions(member, replicated, services, opened.Peers),
@@ -205,6 +206,9 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         return Task.WhenAll(monitor.RunAsync(_stop.Token), downgrades.RunAsync(_stop.Token));
     }
 
+    private Task WatchMemory(MvccStore kv, CallBudget budget) =>
+        new MemoryMonitor(new RuntimeHeap(), budget, () => kv.KeyCount, TimeProvider.System, log).RunAsync(_stop.Token);
+
     private CorruptionMonitor WatchForCorruption(
         StoreParts store, ReplicatedMember replicated, NodeServices services, PeerHashClient hashes) => new(
             hashes.Self,
@@ -239,7 +243,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     private WatchHub OpenHub(OpenedMember member, ReplicatedMember replicated)
     {
         var identity = new WatchIdentity(member.ClusterId, member.MemberId, () => replicated.View.Term);
-        WatchLimits limits = WatchLimits.Default with
+        WatchLimits limits = MemoryLimits.Fit(WatchLimits.Default, MemoryLimits.MemoryBytes) with
         {
             ProgressInterval = configuration.Timing.WatchProgress,
             FragmentBytes = configuration.Limits.MessageBytesMax,

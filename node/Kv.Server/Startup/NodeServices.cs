@@ -59,7 +59,10 @@ internal sealed class NodeServices
         Reads = new LinearizableReads(
             replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, observation);
         Upkeep = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, observation);
-        Quota = new Quota(store.Backend, store.Alarms, Log, member.MemberId, configuration.Storage.QuotaBytes ?? 0);
+        Quota = new Quota(store.Backend, store.Alarms, Log, member.MemberId, configuration.Storage.QuotaBytes ?? 0)
+        {
+            Memory = Budget,
+        };
         _gate = new Authorizer(store.Auth, store, logins.Tokens, configuration.Tls.Client.RequiresCertificates);
         _headers = new ResponseHeaders(member.ClusterId, member.MemberId, replicated.View, store.Kv);
         var leader = new LeaderForwarder(

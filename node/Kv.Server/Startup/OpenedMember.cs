@@ -1,5 +1,6 @@
 using Kv.Replication;
 using Kv.Server.Configuration;
+using Kv.Server.Housekeeping;
 using Kv.Server.Observers;
 using Kv.Storage;
 using Kv.Storage.Log;
@@ -53,13 +54,14 @@ internal sealed class OpenedMember : IDisposable
         MemberFiles files = storage.Files;
         LogSummary summary = found ?? CreateLog(disk, files, configuration, joined, logOptions);
         long start = TimeProvider.System.GetTimestamp();
-        var backend = Backend.Open(disk, files.PageFile, new BackendOptions
+        var options = new BackendOptions
         {
             CommitLane = lanes.Commit,
             Pages = new PageFileOptions { Observer = new CommitObserver(observation.Metrics.Disk) },
             BatchInterval = storage.BatchInterval,
             BatchOperationsMax = storage.BatchOperationsMax,
-        });
+        };
+        var backend = Backend.Open(disk, files.PageFile, MemoryLimits.Fit(options, MemoryLimits.MemoryBytes));
         Logging.Log.OpenedBackend(observation.Log, files.PageFile, TimeProvider.System.GetElapsedTime(start));
         OpenedLog opened = MemberLog.Open(disk, files, summary, backend, logOptions);
         new V2KeysGuard(configuration.Bootstrap.DropsV2Keys).RequireNone(opened.V2Keys, files.Root);
@@ -117,7 +119,8 @@ internal sealed class OpenedMember : IDisposable
             Observer = new CompactionObserver(
                 observation.Metrics.Mvcc.Compaction, backend, TimeProvider.System, observation.Log),
         };
-        var kv = MvccStore.Open(backend, leases, lanes.Compaction, compactions);
+        var paced = new PacedLane(lanes.Compaction, TimeProvider.System, Thread.Sleep);
+        var kv = MvccStore.Open(backend, leases, paced, compactions);
         kv.AnswerBytesMax = MemoryLimits.AnswerBytesMax;
         Logging.Log.RestoredStore(observation.Log, kv.CurrentRevision, TimeProvider.System.GetElapsedTime(start));
         Logging.Log.RestoredIndex(observation.Log, backend.ConsistentIndex);

@@ -30,6 +30,7 @@ internal sealed class ReplicatedMember : IDisposable
     {
         _lanes = member.Lanes;
         TimingSettings timing = configuration.Timing;
+        long memory = MemoryLimits.MemoryBytes;
         Inbox = inbox;
         _logLane = new LogLane(new RaftBatchWriter(member.Log.Writer, snapshots), Inbox, onFault, new AppendSpans());
         var checkpoints = new Checkpoints(
@@ -37,14 +38,14 @@ internal sealed class ReplicatedMember : IDisposable
             member.Store,
             _logLane,
             Inbox,
-            ToCheckpoints(configuration.Storage),
+            MemoryLimits.Fit(ToCheckpoints(configuration.Storage), memory),
             new CheckpointObserver(observation, member.MemberId, configuration.Storage.SnapshotEntries));
         checkpoints.StartFrom(member.Log.Contents.From.Index);
         QuotaMonitor = new QuotaMonitor(
             member.Store,
             configuration.Storage.QuotaBytes ?? 0,
             new ApplyObserver(observation.Metrics, member.Store, timing.SlowApply, observation.Log));
-        var raft = new RaftNode(ToRaft(member.MemberId, timing), member.Log.State);
+        var raft = new RaftNode(MemoryLimits.Fit(ToRaft(member.MemberId, timing), memory), member.Log.State);
         var applier = new EntryApplier(
             member.Lanes.Apply,
             Inbox,
@@ -57,7 +58,8 @@ internal sealed class ReplicatedMember : IDisposable
         var ids = new RequestIds(member.MemberId, TimeProvider.System.GetUtcNow());
         var timed = new HeartbeatMonitor(
             network, timing.Heartbeat, observation.Metrics.Server.Role, TimeProvider.System, observation.Log);
-        var replica = new Replica(raft, timed, _logLane, applier, ids, ToReplica(configuration))
+        ReplicaOptions options = MemoryLimits.Fit(ToReplica(configuration), memory);
+        var replica = new Replica(raft, timed, _logLane, applier, ids, options)
         {
             Removed = onRemoved,
             Contradicted = new ContradictionReporter(observation, TimeProvider.System).OnFound,

@@ -4,8 +4,8 @@ namespace Kv.Storage.Pages;
 /// adjacent in the file are adjacent in memory too and need only one write.</summary>
 internal sealed unsafe class PageWriter(int pageSize) : IDisposable
 {
-    private const int ChunkBytes = 1 << 20;
-    private const long KeepBytesMax = 16L << 20;
+    private const int ChunkBytes = 8 << 20;
+    private const long KeepBytesMax = 24L << 20;
 
     private readonly Arena _memory = new(ChunkBytes, KeepBytesMax);
     private readonly List<Image> _images = [];

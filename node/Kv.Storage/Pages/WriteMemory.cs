@@ -3,8 +3,9 @@ namespace Kv.Storage.Pages;
 /// <summary>Buffers and nodes that write transactions reuse, so that a commit allocates almost nothing.</summary>
 internal sealed class WriteMemory(int pageSize) : IDisposable
 {
-    private const int KeyChunkBytes = 256 << 10;
-    private const long KeyKeepBytesMax = 16L << 20;
+    // Larger than any usual value, because memory for a value that exceeds a chunk is not reused.
+    private const int KeyChunkBytes = 8 << 20;
+    private const long KeyKeepBytesMax = 24L << 20;
     private const int NodesKeptMax = 4096;
     private const int NodeItemsKeptMax = 16 << 10;
 

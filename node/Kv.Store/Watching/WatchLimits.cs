@@ -10,7 +10,7 @@ public sealed record WatchLimits
 
     /// <summary>The maximum size of the events buffered for one stream. Beyond it, the stream's watchers fall behind;
     /// they catch up from history once the buffer is half empty.</summary>
-    public long StreamPendingBytesMax { get; init; } = 4 * 1024 * 1024;
+    public long StreamPendingBytesMax { get; init; } = 1024 * 1024;
 
     /// <summary>The maximum size of the events buffered for all streams. Beyond it, each stream is limited to
     /// <see cref="StreamPendingBytesMin"/>.</summary>
@@ -31,7 +31,9 @@ public sealed record WatchLimits
     /// <summary>The maximum number of revisions read in one catch-up step. Live events wait during a step.</summary>
     public int CatchUpRevisionsMax { get; init; } = 1000;
 
-    public int CatchUpBytesMax { get; init; } = 4 * 1024 * 1024;
+    /// <summary>The size at which a catch-up step ends. A stream that is not read holds its step twice, as events and
+    /// as a response.</summary>
+    public int CatchUpBytesMax { get; init; } = 512 * 1024;
 
     /// <summary>The maximum number of changes queued for the hub's thread. Further changes are skipped, and watchers
     /// read them from history.</summary>

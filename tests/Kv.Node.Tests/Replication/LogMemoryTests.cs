@@ -1,3 +1,8 @@
+using Etcdserverpb;
+using Google.Protobuf;
+using Kv.Node.Tests.Store;
+using Kv.Raft;
+using Kv.Replication;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
@@ -20,5 +25,50 @@ public sealed class LogMemoryTests
             member.Put($"key{put}", value);
             Assert.InRange(member.LogBytes, EntryBytes - 100, (2 * LogBytesMax) + EntryBytes);
         }
+    }
+
+    [Fact]
+    public void A_follower_with_a_full_log_takes_entries_only_as_fast_as_it_applies_them()
+    {
+        using var disk = new SimulatedDisk(new Random(1));
+        var setup = new MemberSetup(1, [MemberSetup.Member(1), MemberSetup.Member(2)]) { FullLogBytes = 1000 };
+        using var follower = SteppedMember.Start(disk, setup);
+        byte[] put = new InternalRaftRequest { Put = Some.Put("key", new string('x', 2000)) }.ToByteArray();
+
+        Append(index: 3);
+        Append(index: 4);
+        follower.RunUntilIdle();
+        Assert.Equal(3UL, follower.View.Applied);
+
+        Append(index: 4);
+        follower.RunUntilIdle();
+        Assert.Equal(4UL, follower.View.Applied);
+
+        void Append(ulong index) => follower.Inbox.Post(ReplicaEvent.Received(new Message
+        {
+            Type = MessageType.Append,
+            From = new NodeId(2),
+            To = follower.Id,
+            Term = 1,
+            LogTerm = 1,
+            Index = index - 1,
+            Commit = index,
+            Entries = new Entry[] { new(new EntryId(1, index), EntryType.Normal, put) },
+        }));
+    }
+
+    [Fact]
+    public async Task A_pooled_proposal_does_not_keep_its_entry()
+    {
+        using var disk = new SimulatedDisk(new Random(1));
+        using var member = SteppedMember.Start(disk);
+        var proposer = new Proposer(member.Inbox, new RequestIds(1, DateTimeOffset.UnixEpoch), member.View, 1000);
+        Proposal proposal = proposer.Rent();
+        Task done = proposer.Propose(proposal, new InternalRaftRequest { Put = Some.Put("a") }.ToByteArray()).AsTask();
+        member.RunUntilIdle();
+        await done;
+        proposer.Return(proposal);
+
+        Assert.True(proposal.Entry.IsEmpty);
     }
 }

@@ -16,6 +16,9 @@ internal sealed record MemberSetup(ulong Id, IReadOnlyList<ClusterMember> Founde
     /// <summary>The byte limit on entries between two snapshots, and on entries kept from before a snapshot.</summary>
     public long LogBytesMax { get; init; } = 1024 * 1024;
 
+    /// <summary>See <see cref="ReplicaOptions.LogBytesMax"/>.</summary>
+    public long FullLogBytes { get; init; } = long.MaxValue;
+
     /// <summary>A number that differs for each start of the member, so that request IDs are never reused.</summary>
     public int Life { get; init; }
 

@@ -54,6 +54,7 @@ internal sealed class SteppedMember : IDisposable
         {
             SlowMemberBytesMax = SlowMemberBytesMax,
             CatchUpBytesMax = setup.LogBytesMax,
+            LogBytesMax = setup.FullLogBytes,
         };
         _ids = new RequestIds(Id.Value, DateTimeOffset.UnixEpoch.AddDays(setup.Life));
         _replica = new Replica(_raft, setup.Network, log, store, _ids, options)

@@ -19,8 +19,8 @@ public sealed class MemoryLimitsTests
     };
 
     [Theory]
-    [InlineData(8 * Gibibyte, 262_144, 2 * Gibibyte)]
-    [InlineData(Gibibyte / 2, 16_384, Gibibyte / 8)]
+    [InlineData(8 * Gibibyte, 262_144, 8 * Gibibyte / 12)]
+    [InlineData(Gibibyte / 2, 16_384, Gibibyte / 24)]
     [InlineData(Gibibyte / 16, 5000, 16 * (1_572_864 + 524_288))]
     public void Limits_follow_from_the_memory(long memory, int calls, long bytes) =>
         Assert.Equal(new CallLimits(calls, bytes, bytes / 2), MemoryLimits.ToLimits(Usual, memory));

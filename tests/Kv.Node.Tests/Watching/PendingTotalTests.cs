@@ -55,4 +55,18 @@ public sealed class PendingTotalTests
                 client.Received.SelectMany(response => response.Events).Select(told => (int)told.Kv.ModRevision));
         }
     }
+
+    [Fact]
+    public void A_stream_that_is_never_read_holds_little_of_a_long_history()
+    {
+        var store = new MemoryStore();
+        for (int revision = 0; revision < 1000; revision++)
+            store.Put("k", new string('v', 4096));
+        var lane = new QueueLane();
+        var hub = new WatchHub(store, lane, new WatchIdentity(1, 2, () => 3), WatchLimits.Default, new Random(1));
+        hub.OpenStream(() => { }).Create(new WatchCreate(WatchRange.Of("k"u8, default)) { StartRevision = 1 });
+        lane.RunAll();
+
+        Assert.InRange(hub.Counters.PendingBytes, 1, 1_600_000);
+    }
 }

@@ -1,0 +1,24 @@
+namespace Kv.Server.Housekeeping;
+
+/// <summary>The garbage-collected heap, as <see cref="MemoryMonitor"/> sees it.</summary>
+internal interface IHeap
+{
+    /// <summary>The size at which allocations fail.</summary>
+    long LimitBytes { get; }
+
+    /// <summary>The size of all objects, including garbage that has not been collected.</summary>
+    long UsedBytes { get; }
+
+    /// <summary>The memory that the heap has taken from the operating system.</summary>
+    long CommittedBytes { get; }
+
+    /// <summary>The total size of all allocations since the process started.</summary>
+    long AllocatedBytes { get; }
+
+    /// <summary>Collects all garbage. This pauses the process.</summary>
+    void Collect();
+
+    /// <summary>Also moves the objects together and returns all free memory. This pauses the process for longer.
+    /// </summary>
+    void Trim();
+}

@@ -1,0 +1,23 @@
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Housekeeping;
+
+/// <summary>Log messages about memory. etcd has none of them.</summary>
+internal static partial class MemoryLog
+{
+    [LoggerMessage(
+        LogLevel.Warning, "rejected requests for lack of memory; reduce the load or raise the memory limit")]
+    public static partial void RejectedRequests(
+        ILogger log, long rejectedRequests, long heapLimitBytes, long heapUsedBytes, long maxBytesInFlight);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "memory is nearly full, so writes are rejected; delete keys and compact, or raise the memory limit")]
+    public static partial void NearlyFull(ILogger log, long heapLimitBytes, long heapUsedBytes);
+
+    [LoggerMessage(LogLevel.Information, "memory is available again, so writes are accepted")]
+    public static partial void Available(ILogger log, long heapLimitBytes, long heapUsedBytes);
+
+    [LoggerMessage(LogLevel.Information, "returned unused memory to the operating system")]
+    public static partial void Trimmed(ILogger log, long returnedBytes, long heapUsedBytes, TimeSpan took);
+}

@@ -1,0 +1,101 @@
+using Kv.Grpc;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Housekeeping;
+
+/// <summary>Watches the heap. Buffers have limits, but the key index and the leases grow with the data, so the monitor
+/// stops writes before they fill the heap. It also returns memory after a burst: the garbage collector runs only when
+/// something allocates, so a quiet member would keep its garbage forever.</summary>
+/// <param name="keyCount">Returns the number of keys in the store.</param>
+internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> keyCount, TimeProvider time, ILogger log)
+{
+    // A collection starts at the first share of the limit. The heap is full if it stays above the second.
+    private const double CollectShare = 0.8;
+    private const double FullShare = 0.7;
+
+    // Forced collections take at most a twentieth of the time.
+    private const int CollectionSpacing = 20;
+
+    // The member is quiet if it allocates less than this between two reviews.
+    private const long QuietBytesMax = 8 << 20;
+    private const long TrimGainMin = 64 << 20;
+
+    // Trimming moves the whole key index. With more keys, clients would notice the pause.
+    private const long TrimKeysMax = 500_000;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(5);
+
+    private readonly long _start = time.GetTimestamp();
+    private TimeSpan _nextCollection;
+    private TimeSpan _nextReview = ReviewInterval;
+    private long _allocated;
+    private long _committedAfterTrim;
+    private long _rejected;
+
+    private TimeSpan Now => time.GetElapsedTime(_start);
+
+    /// <summary>Returns when the node stops.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        using var timer = new PeriodicTimer(Interval, time);
+        try
+        {
+            while (await timer.WaitForNextTickAsync(stop))
+                Check();
+        }
+        catch (OperationCanceledException)
+        {
+            // The node is stopping.
+        }
+    }
+
+    public void Check()
+    {
+        if (Now >= _nextCollection && (budget.IsMemoryFull || heap.UsedBytes > heap.LimitBytes * CollectShare))
+            CheckFullness();
+        if (Now < _nextReview)
+            return;
+        _nextReview = Now + ReviewInterval;
+        ReportRejections();
+        TrimIfQuiet();
+    }
+
+    private void CheckFullness()
+    {
+        TimeSpan start = Now;
+        heap.Collect();
+        _nextCollection = start + ((Now - start) * CollectionSpacing);
+        long used = heap.UsedBytes;
+        bool isFull = used > heap.LimitBytes * FullShare;
+        if (isFull && !budget.IsMemoryFull)
+            MemoryLog.NearlyFull(log, heap.LimitBytes, used);
+        else if (!isFull && budget.IsMemoryFull)
+            MemoryLog.Available(log, heap.LimitBytes, used);
+        budget.IsMemoryFull = isFull;
+    }
+
+    private void ReportRejections()
+    {
+        long rejected = Enum.GetValues<CallLimit>().Sum(budget.Refused);
+        if (rejected == _rejected)
+            return;
+        MemoryLog.RejectedRequests(log, rejected - _rejected, heap.LimitBytes, heap.UsedBytes, budget.Limits.BytesMax);
+        _rejected = rejected;
+    }
+
+    private void TrimIfQuiet()
+    {
+        bool isQuiet = heap.AllocatedBytes - _allocated < QuietBytesMax;
+        _allocated = heap.AllocatedBytes;
+        long before = heap.CommittedBytes;
+        _committedAfterTrim = Math.Min(_committedAfterTrim, before);
+        if (!isQuiet || before - _committedAfterTrim < TrimGainMin || keyCount() > TrimKeysMax)
+            return;
+
+        TimeSpan start = Now;
+        heap.Trim();
+        _committedAfterTrim = heap.CommittedBytes;
+        MemoryLog.Trimmed(log, before - _committedAfterTrim, heap.UsedBytes, Now - start);
+    }
+}

@@ -1,0 +1,103 @@
+using Kv.Grpc;
+using Kv.Node.Tests.Logging;
+using Kv.Server.Housekeeping;
+using Kv.Testing;
+
+namespace Kv.Node.Tests.Housekeeping;
+
+public sealed class MemoryMonitorTests
+{
+    private const long Megabyte = 1_000_000;
+
+    private readonly ManualTime _time = new();
+    private readonly RecordingLogger _log = new();
+    private readonly CallBudget _budget = new(new CallLimits(10, 1000, 1000), refusal: default);
+    private readonly ModelHeap _heap;
+    private readonly MemoryMonitor _monitor;
+    private long _keyCount;
+
+    public MemoryMonitorTests()
+    {
+        _heap = new ModelHeap(_time);
+        _monitor = new MemoryMonitor(_heap, _budget, () => _keyCount, _time, _log);
+    }
+
+    [Fact]
+    public void Writes_are_rejected_only_while_live_data_nearly_fills_the_heap()
+    {
+        _heap.GarbageBytes = 900 * Megabyte;
+        Pass(seconds: 1);
+        Assert.True(_budget.TryGrow());
+
+        _heap.LiveBytes = 850 * Megabyte;
+        Pass(seconds: 2);
+        Assert.False(_budget.TryGrow());
+
+        _heap.LiveBytes = 500 * Megabyte;
+        Pass(seconds: 5);
+        Assert.True(_budget.TryGrow());
+        Assert.True(_log.Has("heapLimitBytes=1000000000 heapUsedBytes=850000000"));
+        Assert.True(_log.Has("rejectedRequests=1 "));
+    }
+
+    [Fact]
+    public void A_full_heap_is_not_collected_all_the_time()
+    {
+        _heap.LiveBytes = 850 * Megabyte;
+        Pass(seconds: 10);
+        Assert.InRange(_heap.Collections, 5, 6);
+    }
+
+    [Theory]
+    [InlineData(0, 10_000, 1)]
+    [InlineData(Megabyte, 10_000, 0)]
+    [InlineData(0, 10_000_000, 0)]
+    public void Memory_is_returned_once_if_the_pause_is_harmless(long allocatedPerCheck, long keyCount, int trims)
+    {
+        (_heap.LiveBytes, _heap.GarbageBytes, _keyCount) = (100 * Megabyte, 500 * Megabyte, keyCount);
+        Pass(seconds: 60, allocatedPerCheck);
+        Assert.Equal(trims, _heap.Trims);
+    }
+
+    private void Pass(int seconds, long allocatedPerCheck = 0)
+    {
+        for (int check = 0; check < seconds * 10; check++)
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(100));
+            _heap.AllocatedBytes += allocatedPerCheck;
+            _monitor.Check();
+        }
+    }
+
+    private sealed class ModelHeap(ManualTime time) : IHeap
+    {
+        public long LiveBytes { get; set; }
+
+        public long GarbageBytes { get; set; }
+
+        public int Collections { get; private set; }
+
+        public int Trims { get; private set; }
+
+        public long LimitBytes => 1000 * Megabyte;
+
+        public long UsedBytes => LiveBytes + GarbageBytes;
+
+        public long CommittedBytes => UsedBytes;
+
+        public long AllocatedBytes { get; set; }
+
+        public void Collect()
+        {
+            time.Advance(TimeSpan.FromMilliseconds(100));
+            GarbageBytes = 0;
+            Collections++;
+        }
+
+        public void Trim()
+        {
+            Collect();
+            Trims++;
+        }
+    }
+}
