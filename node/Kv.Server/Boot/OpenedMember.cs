@@ -1,7 +1,6 @@
 using Kv.Primitives;
 using Kv.Replication;
 using Kv.Server.Configuration;
-using Kv.Server.Housekeeping;
 using Kv.Server.Observers;
 using Kv.Storage;
 using Kv.Storage.Log;

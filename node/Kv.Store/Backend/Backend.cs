@@ -249,8 +249,9 @@ public sealed class Backend : IBucketReader, IDisposable
     internal void AddRow(Revision revision, bool isDelete, PendingBytes value) =>
         _active.AddRow(revision, isDelete, value);
 
-    /// <summary>Queues compacted rows for deletion in the next commit. Thread-safe.</summary>
-    internal void Prune(PrunedRows rows, bool commitsNow)
+    /// <summary>Queues compacted rows for deletion in the next commit. A compaction's last rows are committed
+    /// immediately, because a client may be waiting. Thread-safe.</summary>
+    internal void Prune(PrunedRows rows, bool commitsNow = false)
     {
         lock (_gate)
         {
@@ -259,7 +260,7 @@ public sealed class Backend : IBucketReader, IDisposable
             _pruned.Add(rows);
         }
 
-        if (commitsNow)
+        if (commitsNow || rows.Finished is not null)
             _options.CommitLane.Post(_commit);
     }
 

@@ -150,8 +150,8 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     {
         _deleted += _dead.Count;
 
-        // A client may be waiting for the last rows. Small commits would be too slow at one per batch interval.
-        bool commitsNow = finished is not null || _rewrittenBytes >= RewrittenBytesMax;
+        // Small commits would be too slow at one per batch interval.
+        bool commitsNow = _rewrittenBytes >= RewrittenBytesMax;
         _rewrittenBytes = 0;
         space.Backend.Prune(new PrunedRows(_file, _dead, finished, () => lane.Post(Resume)), commitsNow);
 

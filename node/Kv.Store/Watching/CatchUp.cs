@@ -5,6 +5,11 @@ namespace Kv.Store.Watching;
 /// watchers that reconnect at the same revision thus cost one read.</summary>
 internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySink
 {
+    // A stream that is not read holds a step twice, as events and as a response, so steps are usually small. A few
+    // large revisions are still read together, so that responses and fragments end where etcd's do.
+    private const int UsualBytesMax = 512 * 1024;
+    private const int RevisionsMin = 4;
+
     private readonly WatcherIndex _index = new(history);
     private readonly List<Watcher> _watchers = [];
     private readonly List<Change> _read = [];
@@ -51,7 +56,7 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
         long from = _watchers[_turn++ % _watchers.Count].Next;
         Invariant.Require(from <= current);
 
-        long end = history.ReadChanges(from, limits.CatchUpRevisionsMax, limits.CatchUpBytesMax, this);
+        long end = Read(from, current);
         Invariant.Require(end > from);
         end = Math.Min(end, current + 1);
 
@@ -76,6 +81,16 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
     bool IHistorySink.Wants(ReadOnlySpan<byte> key) => _index.Watches(key);
 
     void IHistorySink.Add(in Change change) => _read.Add(change);
+
+    private long Read(long from, long current)
+    {
+        int bytes = Math.Min(UsualBytesMax, limits.CatchUpBytesMax);
+        long end = history.ReadChanges(from, limits.CatchUpRevisionsMax, bytes, this);
+        long missing = from + Math.Min(RevisionsMin, limits.CatchUpRevisionsMax) - end;
+        return missing > 0 && end <= current && bytes < limits.CatchUpBytesMax
+            ? history.ReadChanges(end, (int)missing, limits.CatchUpBytesMax - bytes, this)
+            : end;
+    }
 
     private void Advance(long from, long end, long current, List<Watcher> arrived)
     {

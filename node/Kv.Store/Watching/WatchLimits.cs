@@ -31,9 +31,7 @@ public sealed record WatchLimits
     /// <summary>The maximum number of revisions read in one catch-up step. Live events wait during a step.</summary>
     public int CatchUpRevisionsMax { get; init; } = 1000;
 
-    /// <summary>The size at which a catch-up step ends. A stream that is not read holds its step twice, as events and
-    /// as a response.</summary>
-    public int CatchUpBytesMax { get; init; } = 512 * 1024;
+    public int CatchUpBytesMax { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>The maximum number of changes queued for the hub's thread. Further changes are skipped, and watchers
     /// read them from history.</summary>

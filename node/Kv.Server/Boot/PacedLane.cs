@@ -1,6 +1,6 @@
 using Kv.Storage;
 
-namespace Kv.Server.Housekeeping;
+namespace Kv.Server.Boot;
 
 /// <summary>Makes a background lane pause between its steps. Locks are not fair, so a thread that takes the index lock
 /// again at once can keep the apply thread waiting for 100 ms.</summary>
