@@ -14,6 +14,10 @@ internal sealed class Simulation : IDisposable
     // In one run out of this many, a dead process refuses connections, so its peers notice at once.
     private const int RefusingEvery = 4;
 
+    // In one run out of this many, the log in memory is nearly always full.
+    private const int FullLogEvery = 17;
+    private const int FullLogBytes = 2000;
+
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
 
@@ -38,6 +42,8 @@ internal sealed class Simulation : IDisposable
             RefusesWhenEnded = seed % RefusingEvery == RefusingEvery - 1,
             History = HostHistory.Of(seed),
         };
+        if (seed % FullLogEvery == 0)
+            hosts = hosts with { Replica = hosts.Replica with { LogBytesMax = FullLogBytes } };
         _cluster = new Cluster(_world, hosts, _plan.LinkDelay, _plan.Founders);
         _watched = new WatchedRevisions(_history);
         _link = new ClientLink(_world, _cluster);
