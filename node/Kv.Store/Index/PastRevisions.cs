@@ -109,7 +109,9 @@ internal sealed class PastRevisions
                 _entries[index].Place -= place;
         }
 
-        Entry[] target = left < _entries.Length / 2 ? new Entry[Math.Max(left, FirstCapacity)] : _entries;
+        // An empty list is about to be discarded. A new array would survive until the next full garbage collection.
+        bool isSparse = left > 0 && left < _entries.Length / 2;
+        Entry[] target = isSparse ? new Entry[Math.Max(left, FirstCapacity)] : _entries;
         Array.Copy(_entries, dropped, target, 0, left);
         _entries = target;
         _count = left;

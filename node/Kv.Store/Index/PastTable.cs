@@ -9,18 +9,29 @@ internal sealed class PastTable
     private const int BlockMask = (1 << BlockBits) - 1;
 
     private readonly List<PastRevisions?[]> _blocks = [];
-    private readonly Stack<int> _free = new();
+
+    // Each free number links to the next. A list that grew during a compaction would trigger full garbage collections.
+    private readonly List<int[]> _nextFree = [];
+    private int _firstFree = KeySlot.NoPast;
     private int _next;
 
     public PastRevisions this[int number] => _blocks[number >> BlockBits][number & BlockMask]!;
 
     public int Add()
     {
-        if (!_free.TryPop(out int number))
+        int number = _firstFree;
+        if (number != KeySlot.NoPast)
+        {
+            _firstFree = _nextFree[number >> BlockBits][number & BlockMask];
+        }
+        else
         {
             number = _next++;
             if (number >> BlockBits == _blocks.Count)
+            {
                 _blocks.Add(new PastRevisions?[1 << BlockBits]);
+                _nextFree.Add(new int[1 << BlockBits]);
+            }
         }
 
         _blocks[number >> BlockBits][number & BlockMask] = new PastRevisions();
@@ -30,6 +41,7 @@ internal sealed class PastTable
     public void Remove(int number)
     {
         _blocks[number >> BlockBits][number & BlockMask] = null;
-        _free.Push(number);
+        _nextFree[number >> BlockBits][number & BlockMask] = _firstFree;
+        _firstFree = number;
     }
 }

@@ -76,6 +76,22 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    public void Dropping_all_older_revisions_allocates_nothing_per_key()
+    {
+        const int Count = 20_000;
+        var index = new KeyIndex();
+        for (int number = 0; number < 2 * Count; number++)
+            index.Put(Encoding.ASCII.GetBytes($"{number % Count:d8}"), new Revision(number + 2, 0));
+
+        var scan = new IndexScan(KeyRange.All);
+        int budget = int.MaxValue;
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        index.Compact(ref scan, 3 * Count, ref budget);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Count);
+        scan.Dispose();
+    }
+
+    [Fact]
     public void Inserting_into_full_leaves_leaves_little_garbage()
     {
         const int Leaves = 200;
