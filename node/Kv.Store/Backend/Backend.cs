@@ -248,7 +248,7 @@ public sealed class Backend : IBucketReader, IDisposable
 
     /// <summary>Queues compacted rows for deletion in the next commit. A compaction's last rows are committed
     /// immediately, because a client may be waiting. Thread-safe.</summary>
-    internal void Prune(PrunedRows rows)
+    internal void Prune(PrunedRows rows, bool commitsNow = false)
     {
         lock (_gate)
         {
@@ -257,7 +257,7 @@ public sealed class Backend : IBucketReader, IDisposable
             _pruned.Add(rows);
         }
 
-        if (rows.Finished is not null)
+        if (commitsNow || rows.Finished is not null)
             _options.CommitLane.Post(_commit);
     }
 

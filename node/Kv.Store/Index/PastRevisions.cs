@@ -60,6 +60,16 @@ internal sealed class PastRevisions
         return false;
     }
 
+    public void Collect(long upTo, Revision? except, List<Revision> found)
+    {
+        for (int index = 0; index < _count && _entries[index].Main <= upTo; index++)
+        {
+            var revision = new Revision(_entries[index].Main, _entries[index].Sub);
+            if (revision != except)
+                found.Add(revision);
+        }
+    }
+
     /// <summary>Whether the oldest revision is at or before <paramref name="main"/>.</summary>
     public bool BeginsBy(long main) => _entries[0].Main <= main;
 
@@ -99,7 +109,9 @@ internal sealed class PastRevisions
                 _entries[index].Place -= place;
         }
 
-        Entry[] target = left < _entries.Length / 2 ? new Entry[Math.Max(left, FirstCapacity)] : _entries;
+        // An empty list is about to be discarded. A new array would survive until the next full garbage collection.
+        bool isSparse = left > 0 && left < _entries.Length / 2;
+        Entry[] target = isSparse ? new Entry[Math.Max(left, FirstCapacity)] : _entries;
         Array.Copy(_entries, dropped, target, 0, left);
         _entries = target;
         _count = left;

@@ -10,7 +10,7 @@ public sealed record WatchLimits
 
     /// <summary>The maximum size of the events buffered for one stream. Beyond it, the stream's watchers fall behind;
     /// they catch up from history once the buffer is half empty.</summary>
-    public long StreamPendingBytesMax { get; init; } = 4 * 1024 * 1024;
+    public long StreamPendingBytesMax { get; init; } = 1024 * 1024;
 
     /// <summary>The maximum size of the events buffered for all streams. Beyond it, each stream is limited to
     /// <see cref="StreamPendingBytesMin"/>.</summary>

@@ -76,6 +76,37 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    public void Dropping_all_older_revisions_allocates_nothing_per_key()
+    {
+        const int Count = 20_000;
+        var index = new KeyIndex();
+        for (int number = 0; number < 2 * Count; number++)
+            index.Put(Encoding.ASCII.GetBytes($"{number % Count:d8}"), new Revision(number + 2, 0));
+
+        var scan = new IndexScan(KeyRange.All);
+        int budget = int.MaxValue;
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        index.Compact(ref scan, 3 * Count, ref budget);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Count);
+        scan.Dispose();
+    }
+
+    [Fact]
+    public void Inserting_into_full_leaves_leaves_little_garbage()
+    {
+        const int Leaves = 200;
+        var index = new KeyIndex();
+        long main = 2;
+        for (int number = 0; number < Leaves * IndexLeaf.KeysMax; number++)
+            index.Put(Encoding.ASCII.GetBytes($"{number:d8}"), new Revision(main++, 0));
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        for (int number = 10; number < Leaves * IndexLeaf.KeysMax; number += IndexLeaf.KeysMax / 4)
+            index.Put(Encoding.ASCII.GetBytes($"{number:d8}+"), new Revision(main++, 0));
+        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / Leaves, 0, 11_000);
+    }
+
+    [Fact]
     public void Overwriting_a_key_costs_little_more_than_the_revision_kept()
     {
         var index = new KeyIndex();
