@@ -115,8 +115,8 @@ internal static class FlagList
         Count("max-concurrent-streams", "4294967295", "Maximum number of concurrent calls on one client connection."),
         Count("max-requests-in-flight", "0",
             "Maximum number of concurrent calls from all clients; further calls fail with ResourceExhausted. 0 means " +
-            "one call per 32 KiB of memory, but at least 5000. Lease keep-alives and revocations, watches, health " +
-            "checks, Status, MemberList and Compact are not counted. Not an etcd flag."),
+            "one call per 32 KiB of memory, but at least 5000. These methods are not counted: " +
+            $"{ApiMethods.PriorityNames}. Not an etcd flag."),
         Count("max-bytes-in-flight", "0",
             "Maximum total size in bytes of requests and responses in flight; only those above 4 KiB are counted. A " +
             "call that would exceed the limit is refused. 0 means a twelfth of the memory. Not an etcd flag."),

@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Processes;
 using Kv.Testing;
@@ -54,7 +55,7 @@ public sealed class DebugLogTests(ITestOutputHelper output)
         using var folder = new TempDirectory();
         await using NodeProcess node = await NodeProcess.StartAsync(
             NodeProgram.Ours, new NodeSettings(folder["m1"]) { Extra = ["--log-level", "debug"] });
-        using var channel = GrpcChannel.ForAddress(node.Url, new GrpcChannelOptions { MaxReceiveMessageSize = null });
+        using var channel = new ClientChannel(node.Url, new GrpcChannelOptions { MaxReceiveMessageSize = null });
         using var watch = new Watch.WatchClient(channel).Watch(deadline: DateTime.UtcNow.AddMinutes(2));
         await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = Key } });
         Assert.True(await watch.ResponseStream.MoveNext());

@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Interop.Tests.Processes;
 using Kv.Testing;
 
@@ -17,7 +18,7 @@ public sealed class SmallMemoryTests
     {
         using var directory = new TempDirectory();
         await using NodeProcess node = await StartAsync(directory, heapBytes: 384 << 20);
-        using var channel = GrpcChannel.ForAddress(node.Url);
+        using var channel = new ClientChannel(node.Url);
         var kv = new KV.KVClient(channel);
         var put = new PutRequest { Key = Bytes("large"), Value = ByteString.CopyFrom(new byte[1_400_000]) };
 
@@ -32,7 +33,7 @@ public sealed class SmallMemoryTests
     {
         using var directory = new TempDirectory();
         await using NodeProcess node = await StartAsync(directory, heapBytes: 128 << 20);
-        using var channel = GrpcChannel.ForAddress(node.Url);
+        using var channel = new ClientChannel(node.Url);
         var kv = new KV.KVClient(channel);
         CancellationToken cancelled = TestContext.Current.CancellationToken;
 
