@@ -1,5 +1,5 @@
 using System.Globalization;
-using Kv.Simulation.Tests.Checks;
+using Kv.Simulation.Tests.World;
 
 namespace Kv.Simulation.Tests;
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Kv.Simulation.Tests.Checks;
+using Kv.Simulation.Tests.World;
 
 namespace Kv.Simulation.Tests;
 

@@ -1,4 +1,3 @@
-using Kv.Node.Tests.Calls;
 using Kv.Storage;
 using Kv.Testing;
 

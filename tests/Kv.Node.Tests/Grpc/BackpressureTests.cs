@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
 using Kv.Grpc;
-using Kv.Node.Tests.Calls;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;

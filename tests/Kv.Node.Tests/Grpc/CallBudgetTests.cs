@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Grpc.Client;
-using Kv.Node.Tests.Calls;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
 

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Kv.Node.Tests.Apply;
-using Kv.Node.Tests.Calls;
 using Kv.Node.Tests.Replication;
 using Kv.Raft;
 using Kv.Replication;

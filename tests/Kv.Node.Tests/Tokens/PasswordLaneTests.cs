@@ -1,6 +1,5 @@
 using System.Text;
 using Grpc.Core;
-using Kv.Node.Tests.Calls;
 using Kv.Server.Tokens;
 
 namespace Kv.Node.Tests.Tokens;

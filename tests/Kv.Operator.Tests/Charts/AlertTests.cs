@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Json;
 using Kv.Testing;
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;

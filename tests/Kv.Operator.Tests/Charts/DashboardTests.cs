@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Charts;

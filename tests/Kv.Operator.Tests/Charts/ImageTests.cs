@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Json;
 using Kv.Testing;

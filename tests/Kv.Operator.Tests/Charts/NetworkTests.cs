@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Objects;
+using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Charts;

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Json;
 using Kv.Testing;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Xml.Linq;
+using Kv.Operator.Tests.Programs;
 
 namespace Kv.Operator.Tests.Charts;
 

@@ -1,4 +1,4 @@
-using Kv.Operator.Tests.Sandbox;
+using Kv.Operator.Tests.Programs;
 
 namespace Kv.Operator.Tests.Commands;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Commands;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 
 namespace Kv.Operator.Tests.Docs;
 

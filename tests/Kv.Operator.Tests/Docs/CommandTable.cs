@@ -24,7 +24,7 @@ internal static class CommandTable
         ("kubectl get", Verification.Run),
         ("kubectl delete kvc --all", Verification.Followed),
         ("kubectl delete --ignore-not-found -f charts/uninstall.yaml", Verification.Test(
-            "Kv.Operator.Tests/Charts/UninstallTests.cs", "Backups_and_volumes_outlive_the_operator_and_its_CRDs",
+            "Kv.Operator.Tests/RealNodes/UninstallTests.cs", "Backups_and_volumes_outlive_the_operator_and_its_CRDs",
             "uninstall.yaml")),
         ("kubectl delete crd", Verification.Followed),
         ("kubectl explain", Verification.Run),

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;

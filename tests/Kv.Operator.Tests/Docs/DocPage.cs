@@ -1,4 +1,4 @@
-using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 
 namespace Kv.Operator.Tests.Docs;
 

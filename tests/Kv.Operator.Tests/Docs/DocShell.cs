@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 
 namespace Kv.Operator.Tests.Docs;
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Testing;
 

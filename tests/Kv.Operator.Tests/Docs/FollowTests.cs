@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Kv.Operator.Tests.Sandbox;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Client;

@@ -2,7 +2,7 @@ using System.Text.Json;
 using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 
 namespace Kv.Operator.Tests.Kubernetes;
 

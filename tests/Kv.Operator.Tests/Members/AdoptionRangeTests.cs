@@ -7,7 +7,7 @@ using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
-using Kv.Operator.Tests.Snapshots;
+using Kv.Operator.Tests.Reconciling;
 
 namespace Kv.Operator.Tests.Members;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Json;

@@ -3,7 +3,7 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
-using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Testing;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using k8s.Models;
-using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
 
 namespace Kv.Operator.Tests.RealNodes;

@@ -1,3 +1,4 @@
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
 
 namespace Kv.Operator.Tests.RealNodes;

@@ -1,5 +1,5 @@
 using Kv.Operator.Tests.Docs;
-using Kv.Operator.Tests.Sandbox;
+using Kv.Operator.Tests.Programs;
 using Kv.Testing;
 using static System.StringComparison;
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Kv.Operator.Tests.Programs;
 
 namespace Kv.Operator.Tests.RealNodes;
 

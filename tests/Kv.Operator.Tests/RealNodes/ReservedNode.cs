@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
 
 namespace Kv.Operator.Tests.RealNodes;

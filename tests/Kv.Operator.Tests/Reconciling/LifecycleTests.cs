@@ -4,7 +4,6 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
-using Kv.Operator.Tests.Snapshots;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

@@ -1,6 +1,5 @@
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Tests.Snapshots;
 
 namespace Kv.Operator.Tests.Reconciling;
 

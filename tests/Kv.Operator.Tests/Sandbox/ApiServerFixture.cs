@@ -1,5 +1,6 @@
+using Kv.Operator.Tests.Programs;
+using Kv.Sandbox.ApiServer;
 using Kv.Sandbox.Client;
-using Kv.Sandbox.ControlPlane;
 using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Sandbox;

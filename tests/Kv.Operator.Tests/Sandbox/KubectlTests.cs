@@ -1,3 +1,5 @@
+using Kv.Operator.Tests.Programs;
+
 namespace Kv.Operator.Tests.Sandbox;
 
 /// <summary>The real kubectl against the embedded API server.</summary>

@@ -1,11 +1,12 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
-using Kv.Operator.Tests.Sandbox;
+using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.ApiServer;
 using Kv.Sandbox.ApiServer.Access;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.ControlPlane;
 using Kv.Sandbox.Json;
+using Kv.Sandbox.Processes;
 using Kv.Testing;
 
 [assembly: AssemblyFixture(typeof(SharedApiServer))]

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
-using Kv.Operator.Tests.Sandbox;
+using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Cluster;
 using Kv.Sandbox.Json;

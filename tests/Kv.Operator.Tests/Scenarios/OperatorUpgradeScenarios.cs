@@ -4,7 +4,6 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Tests.Admission;
 using Kv.Operator.Trust;
 using Kv.Testing;
 using static System.StringComparison;

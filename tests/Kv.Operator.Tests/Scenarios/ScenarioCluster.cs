@@ -6,7 +6,7 @@ using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
-using Kv.Operator.Tests.RealNodes;
+using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Kubelet;
 using Microsoft.Extensions.Logging.Abstractions;
 using WriteOptions = Kv.Kubernetes.WriteOptions;

@@ -6,7 +6,7 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
-using Kv.Operator.Tests.RealNodes;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Trust;
 using Kv.Testing;
 

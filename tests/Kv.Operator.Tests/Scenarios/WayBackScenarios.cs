@@ -2,7 +2,7 @@ using System.Diagnostics;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
-using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;

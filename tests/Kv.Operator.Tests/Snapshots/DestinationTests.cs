@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
+using Kv.Operator.Tests.Reconciling;
 using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Snapshots;

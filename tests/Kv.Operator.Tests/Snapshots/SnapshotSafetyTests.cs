@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
+using Kv.Operator.Tests.Reconciling;
 
 namespace Kv.Operator.Tests.Snapshots;
 

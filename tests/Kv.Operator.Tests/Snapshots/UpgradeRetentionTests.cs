@@ -6,6 +6,7 @@ using Kv.Operator.Hosting;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
+using Kv.Operator.Tests.Reconciling;
 
 namespace Kv.Operator.Tests.Snapshots;
 

@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Operator.Tests.Scenarios;
 using static System.StringComparison;

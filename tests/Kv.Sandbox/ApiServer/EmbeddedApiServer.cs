@@ -1,13 +1,12 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Kv.Sandbox.ApiServer.Access;
-using Kv.Sandbox.ApiServer.Requests;
 using Kv.Sandbox.ApiServer.Responses;
+using Kv.Sandbox.ApiServer.Routing;
 using Kv.Sandbox.ApiServer.Rules;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.ApiServer.Verbs;
-using Kv.Sandbox.ControlPlane;
 using Kv.Sandbox.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;

@@ -5,6 +5,7 @@ using Kv.Sandbox.ApiServer.Access;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.ControlPlane;
 using Kv.Sandbox.Kubelet;
+using Kv.Sandbox.Processes;
 
 namespace Kv.Sandbox.Cluster;
 

@@ -1,6 +1,6 @@
 using Kv.Sandbox.ApiServer.Storage;
-using Kv.Sandbox.ControlPlane;
 using Kv.Sandbox.Kubelet;
+using Kv.Sandbox.Processes;
 
 namespace Kv.Sandbox.Cluster;
 

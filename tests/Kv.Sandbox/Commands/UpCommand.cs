@@ -8,6 +8,7 @@ using Kv.Sandbox.Client;
 using Kv.Sandbox.Cluster;
 using Kv.Sandbox.Json;
 using Kv.Sandbox.Kubelet;
+using Kv.Sandbox.Processes;
 using Spectre.Console;
 
 namespace Kv.Sandbox.Commands;

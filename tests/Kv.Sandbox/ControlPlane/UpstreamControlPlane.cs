@@ -2,6 +2,7 @@ using Kv.Sandbox.ApiServer;
 using Kv.Sandbox.ApiServer.Access;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Client;
+using Kv.Sandbox.Processes;
 
 namespace Kv.Sandbox.ControlPlane;
 

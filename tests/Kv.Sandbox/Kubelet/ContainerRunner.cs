@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
+using Kv.Sandbox.Processes;
 
 namespace Kv.Sandbox.Kubelet;
 

@@ -1,4 +1,4 @@
-using Kv.Sandbox.ControlPlane;
+using Kv.Sandbox.Processes;
 
 namespace Kv.Sandbox.Kubelet;
 

@@ -3,8 +3,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Kv.Sandbox.Client;
-using Kv.Sandbox.ControlPlane;
 using Kv.Sandbox.Json;
+using Kv.Sandbox.Processes;
 
 namespace Kv.Sandbox.Loops;
 

@@ -1,4 +1,4 @@
-using Kv.Simulation.Tests.Checks;
+using Kv.Simulation.Tests.World;
 using Kv.Testing.Linearizability;
 
 namespace Kv.Simulation.Tests.Clients;

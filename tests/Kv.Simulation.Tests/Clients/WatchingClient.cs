@@ -1,6 +1,5 @@
 using System.Buffers;
 using Etcdserverpb;
-using Kv.Simulation.Tests.Checks;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
 using Kv.Store.Watching;

@@ -1,5 +1,3 @@
-using Kv.Simulation.Tests.Checks;
-
 namespace Kv.Simulation.Tests.World;
 
 /// <summary>A discrete-event scheduler with virtual time. Events run one at a time and can schedule later events. All

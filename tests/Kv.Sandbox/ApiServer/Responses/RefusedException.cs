@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Sandbox.ApiServer.Errors;
 using Kv.Sandbox.ApiServer.Types;
 
 namespace Kv.Sandbox.ApiServer.Responses;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Kv.Sandbox.ApiServer.Responses;
+using Kv.Sandbox.ApiServer.Errors;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.Json;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Responses;
+using Kv.Sandbox.ApiServer.Errors;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Rules;

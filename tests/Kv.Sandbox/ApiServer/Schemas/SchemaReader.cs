@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Kv.Sandbox.ApiServer.Cel;
-using Kv.Sandbox.ApiServer.Responses;
+using Kv.Sandbox.ApiServer.Errors;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.ApiServer.Schemas;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Kv.Sandbox.ControlPlane;
+using Kv.Sandbox.Processes;
 
 namespace Kv.Sandbox.ApiServer.Storage;
 

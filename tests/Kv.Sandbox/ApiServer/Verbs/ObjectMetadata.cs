@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using Kv.Sandbox.ApiServer.Errors;
 using Kv.Sandbox.ApiServer.Patches;
-using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Rules;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.Json;

@@ -1,4 +1,4 @@
-namespace Kv.Sandbox.ControlPlane;
+namespace Kv.Sandbox.ApiServer;
 
 /// <summary>A Kubernetes API server that a sandbox owns and stops.</summary>
 internal interface IApiServer : IAsyncDisposable

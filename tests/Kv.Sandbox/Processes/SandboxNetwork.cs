@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Kv.Sandbox.ControlPlane;
+namespace Kv.Sandbox.Processes;
 
 /// <summary>A sandbox's local addresses: A.B.0.x for servers, A.B.1.1 and up for pods, A.B.128.0 and up for Services.
 /// </summary>

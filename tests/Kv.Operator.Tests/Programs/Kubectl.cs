@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Kv.Operator.Tests.Sandbox;
+namespace Kv.Operator.Tests.Programs;
 
 /// <summary>The real kubectl.</summary>
 internal sealed class Kubectl(string kubeconfig, string cache)

@@ -1,12 +1,13 @@
 using System.Text.Json.Nodes;
 using Kv.Sandbox.ApiServer.Access;
+using Kv.Sandbox.ApiServer.Requests;
 using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.ApiServer.Verbs;
 using Kv.Sandbox.Json;
 using Microsoft.AspNetCore.Http;
 
-namespace Kv.Sandbox.ApiServer.Requests;
+namespace Kv.Sandbox.ApiServer.Routing;
 
 /// <summary>Authorizes and handles resource requests.</summary>
 internal sealed class ResourceHandler : IDisposable

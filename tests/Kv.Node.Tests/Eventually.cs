@@ -1,4 +1,4 @@
-namespace Kv.Node.Tests.Calls;
+namespace Kv.Node.Tests;
 
 /// <summary>Polls for a condition that other threads make true, up to the standard test deadline.</summary>
 internal static class Eventually

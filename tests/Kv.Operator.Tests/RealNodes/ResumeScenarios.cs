@@ -4,9 +4,9 @@ using Google.Protobuf;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
-using Kv.Operator.Tests.RealNodes;
+using Kv.Operator.Tests.Scenarios;
 
-namespace Kv.Operator.Tests.Scenarios;
+namespace Kv.Operator.Tests.RealNodes;
 
 public sealed class ResumeScenarios : RealNodeTest
 {

@@ -1,10 +1,9 @@
-using Kv.Simulation.Tests.Clients;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
 using Kv.Storage.Pages;
 using Kv.Store;
 
-namespace Kv.Simulation.Tests.Checks;
+namespace Kv.Simulation.Tests.Clients;
 
 /// <summary>Waits, with a timeout, for a healed cluster to converge, then checks that all stores are identical.
 /// </summary>

@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
-using Kv.Sandbox.Kubelet;
 
-namespace Kv.Sandbox.ControlPlane;
+namespace Kv.Sandbox.Processes;
 
 /// <summary>A server process in its own session, so that Ctrl-C does not stop it before its clients.</summary>
 internal sealed class ServerProcess : IAsyncDisposable

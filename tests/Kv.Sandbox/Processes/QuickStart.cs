@@ -1,4 +1,4 @@
-namespace Kv.Sandbox.Kubelet;
+namespace Kv.Sandbox.Processes;
 
 /// <summary>.NET runtime settings for fast startup: no PGO instrumentation, and no tiered recompilation while a process
 /// starts. They cut the sandbox's startup cost, which dominates on small machines, by a third. They do not suit

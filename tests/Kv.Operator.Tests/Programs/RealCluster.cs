@@ -1,8 +1,6 @@
 using System.Diagnostics;
-using Kv.Operator.Tests.Charts;
-using Kv.Operator.Tests.Sandbox;
 
-namespace Kv.Operator.Tests.RealNodes;
+namespace Kv.Operator.Tests.Programs;
 
 /// <summary>The cluster of <c>tests/tools/cluster.sh</c>, whose <c>run</c> sets the variables read here.</summary>
 internal static class RealCluster

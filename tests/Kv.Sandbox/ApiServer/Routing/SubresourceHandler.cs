@@ -1,11 +1,12 @@
 using System.Text.Json.Nodes;
 using Kv.Kubernetes.Json;
+using Kv.Sandbox.ApiServer.Requests;
 using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.ApiServer.Verbs;
 using Kv.Sandbox.Json;
 
-namespace Kv.Sandbox.ApiServer.Requests;
+namespace Kv.Sandbox.ApiServer.Routing;
 
 /// <summary>Handles subresources that are not part of the object, such as logs, evictions and tokens.</summary>
 internal sealed class SubresourceHandler(ServerParts parts, ObjectWriter writer, ObjectRemover remover) : IDisposable

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Kv.Operator.Tests.Charts;
+namespace Kv.Operator.Tests.Programs;
 
 /// <summary>Runs an installed program to completion and captures its output.</summary>
 internal static class Tool

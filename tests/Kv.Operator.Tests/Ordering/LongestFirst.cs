@@ -1,5 +1,5 @@
-using Kv.Operator.Tests;
 using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Ordering;
 using Kv.Operator.Tests.RealNodes;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Operator.Tests.Scenarios;
@@ -10,7 +10,7 @@ using Xunit.v3;
 [assembly: CollectionBehavior(MaxParallelThreads = 3)]
 [assembly: TestCollectionOrderer(typeof(LongestFirst))]
 
-namespace Kv.Operator.Tests;
+namespace Kv.Operator.Tests.Ordering;
 
 /// <summary>Starts the slowest collections first, so that the run does not end with one of them running alone.
 /// </summary>

@@ -1,4 +1,4 @@
-namespace Kv.Simulation.Tests.Checks;
+namespace Kv.Simulation.Tests.World;
 
 /// <summary>The simulation found a violated invariant.</summary>
 public sealed class SimulationFailedException(string finding) : Exception(finding);

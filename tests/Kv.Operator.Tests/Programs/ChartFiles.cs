@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Kv.Operator.Tests.Charts;
+namespace Kv.Operator.Tests.Programs;
 
 /// <summary>Where the charts are in the source tree.</summary>
 internal static class ChartFiles

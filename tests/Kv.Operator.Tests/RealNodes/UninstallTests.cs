@@ -1,12 +1,11 @@
-using Kv.Operator.Tests.RealNodes;
-using Kv.Operator.Tests.Sandbox;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Cluster;
 using Kv.Sandbox.Kubelet;
 using Kv.Testing;
 
-namespace Kv.Operator.Tests.Charts;
+namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Removes and reinstalls the operator without Helm, while a cluster and a backup exist whose policies both
 /// say Delete.</summary>

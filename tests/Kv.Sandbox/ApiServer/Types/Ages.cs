@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Kv.Sandbox.ApiServer.Responses;
+namespace Kv.Sandbox.ApiServer.Types;
 
 /// <summary>Formats ages in kubectl's short form.</summary>
 internal static class Ages

@@ -4,10 +4,9 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
-using Kv.Operator.Tests.Scenarios;
 using Kv.Operator.Trust;
 
-namespace Kv.Operator.Tests.Admission;
+namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests the cert-manager integration. The test itself acts as cert-manager.</summary>
 [Collection(UntimedScenarioCollection.Name)]

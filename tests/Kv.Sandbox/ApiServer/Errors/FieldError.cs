@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Kv.Sandbox.Json;
 
-namespace Kv.Sandbox.ApiServer.Responses;
+namespace Kv.Sandbox.ApiServer.Errors;
 
 /// <summary>A validation error for one field, worded as in Kubernetes.</summary>
 internal sealed record FieldError(string Field, string Reason, string Message)

@@ -4,10 +4,9 @@ using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
-using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;
 
-namespace Kv.Operator.Tests.Snapshots;
+namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Runs the snapshot and schedule reconcilers against simulated Jobs, pods and storage in one thread. A
 /// crashed operator is replaced by a new one with no in-memory state.</summary>

@@ -2,11 +2,12 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Kv.Sandbox.ApiServer.Access;
+using Kv.Sandbox.ApiServer.Requests;
 using Kv.Sandbox.ApiServer.Responses;
 using Kv.Sandbox.ApiServer.Verbs;
 using Microsoft.AspNetCore.Http;
 
-namespace Kv.Sandbox.ApiServer.Requests;
+namespace Kv.Sandbox.ApiServer.Routing;
 
 /// <summary>Authenticates and routes every request, and converts errors to Status objects.</summary>
 internal sealed class ApiRequestDispatcher(ServerParts parts, ResourceHandler resources, string address)
