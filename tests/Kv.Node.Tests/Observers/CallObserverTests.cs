@@ -91,7 +91,7 @@ public sealed class CallObserverTests : IDisposable
         using ClientChannel channel = server.Channel();
         var client = new Notes.NotesClient(channel);
         await client.EchoAsync(new Note { Text = "text" });
-        await Calls.Eventually.HoldsAsync(() => _log.Lines.Count == 1, "the call is told");
+        await Eventually.HoldsAsync(() => _log.Lines.Count == 1, "the call is told");
 
         Assert.Matches(
             "^Warning: request stats start time=2.* time spent=00:00:0.* remote=127\\.0\\.0\\.1:\\d+ " +
@@ -106,7 +106,7 @@ public sealed class CallObserverTests : IDisposable
         using ClientChannel channel = server.Channel();
         var client = new Notes.NotesClient(channel);
         await client.EchoAsync(new Note());
-        await Calls.Eventually.HoldsAsync(() => Page.Contains("grpc_server_handling_seconds_count{"), "it is timed");
+        await Eventually.HoldsAsync(() => Page.Contains("grpc_server_handling_seconds_count{"), "it is timed");
 
         Assert.Contains(
             "\ngrpc_server_handling_seconds_bucket{" +

@@ -7,7 +7,7 @@ using Xunit.Sdk;
 using Xunit.v3;
 
 // These tests mostly wait for processes, so more threads than cores keep the CPUs busy.
-[assembly: CollectionBehavior(MaxParallelThreads = 3)]
+[assembly: Parallelization(MaxThreads = 3)]
 [assembly: TestCollectionOrderer(typeof(LongestFirst))]
 
 namespace Kv.Operator.Tests.Ordering;

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Programs;
+using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.ApiServer;
 using Kv.Sandbox.ApiServer.Access;
 using Kv.Sandbox.Client;

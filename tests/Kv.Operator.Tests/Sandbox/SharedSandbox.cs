@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Kv.Operator.Tests.Programs;
+using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Cluster;
 using Kv.Sandbox.Json;

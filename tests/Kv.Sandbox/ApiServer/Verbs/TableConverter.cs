@@ -3,7 +3,7 @@ using Kv.Sandbox.ApiServer.Requests;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.Json;
 
-namespace Kv.Sandbox.ApiServer.Responses;
+namespace Kv.Sandbox.ApiServer.Verbs;
 
 /// <summary>Converts objects to the Table format that kubectl requests for printing.</summary>
 internal sealed class TableConverter
