@@ -230,8 +230,9 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
             : null;
 
     /// <summary>Stored objects never change and are read far more often than written.</summary>
-    private byte[] JsonOf(object stored) =>
-        _json.TryGetValue(stored, out var json) ? json : _json[stored] = KubernetesJson.SerializeToUtf8Bytes(stored);
+    private byte[] JsonOf(object stored) => _json.TryGetValue(stored, out byte[]? json)
+        ? json
+        : _json[stored] = KubernetesJson.SerializeToUtf8Bytes(stored);
 
     private TEntity CopyOf<TEntity>(TEntity stored)
         where TEntity : class => KubernetesJson.Deserialize<TEntity>(JsonOf(stored));
