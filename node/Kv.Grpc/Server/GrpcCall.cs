@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Diagnostics;
 using Grpc.Core;
 using Kv.Grpc.Wire;
@@ -17,7 +16,6 @@ public sealed class GrpcCall : ServerCallContext
     private static readonly StringValues ContentType = "application/grpc";
 
     private readonly CallCancellation _cancellation = new();
-    private readonly ReadingContext _reading = new();
     private ICallObserver? _observer;
     private Metadata? _requestHeaders;
     private Metadata? _responseTrailers;
@@ -125,7 +123,7 @@ public sealed class GrpcCall : ServerCallContext
         SentBytes = 0;
         _requestHeaders = null;
         _responseTrailers = null;
-        _status = default;
+        _status = Status.DefaultSuccess;
         _endedWith = null;
         _writeOptions = null;
         Called.Counts.CountStarted();
@@ -176,19 +174,6 @@ public sealed class GrpcCall : ServerCallContext
     /// <summary>Reserves memory for the response until it has been sent. Returns false if the budget is exhausted; the
     /// call must then be rejected.</summary>
     public bool TryHold(long bytes) => Share.TryHold(bytes);
-
-    internal T Deserialize<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> payload, string problem)
-    {
-        CountReceived(payload.Length);
-        try
-        {
-            return _reading.Deserialize(marshaller, payload);
-        }
-        catch (Exception fault) when (fault is not RpcException)
-        {
-            throw new RpcException(new Status(StatusCode.Internal, $"{problem}: {fault.Message}"));
-        }
-    }
 
     internal void CountReceived(long bytes)
     {
@@ -243,7 +228,7 @@ public sealed class GrpcCall : ServerCallContext
     }
 
     protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
-        CallPropagationToken.Instance;
+        throw new NotSupportedException("Pass the deadline and the cancellation token to child calls explicitly.");
 
     /// <summary>Writes the status to the trailers, or to the headers if nothing has been sent yet.</summary>
     private void End(in Status status)
@@ -252,8 +237,7 @@ public sealed class GrpcCall : ServerCallContext
             ? Transport.Trailers!.Trailers
             : Transport.Response.Headers;
         target.GrpcStatus = StatusText.OfCode(status.StatusCode);
-        string detail = status.Detail;
-        if (detail.Length != 0)
+        if (status.Detail is { Length: > 0 } detail)
             target.GrpcMessage = StatusText.Encode(detail);
         if (_responseTrailers is not null)
             CallHeaders.Write(_responseTrailers, target);

@@ -56,7 +56,7 @@ internal sealed class NodeServices
         _proposer = new Proposer(
             replicated.Inbox, RequestIds, replicated.View, configuration.Limits.RequestBytesMax);
         Budget = MemoryLimits.ToBudget(configuration.Limits, MemoryLimits.MemoryBytes);
-        Backpressure = new Backpressure(WriteMethods.IsWrite, () => _proposer.Backlog.IsBusy);
+        Backpressure = new Backpressure(ApiMethods.IsThrottledWrite, () => _proposer.Backlog.IsBusy);
         observation.Metrics.Load.ReadFrom(Budget, _proposer);
         _observation = observation;
         _proposals = new ProposalObserver(observation.Metrics.Server.Proposals, observation.Metrics.Requests);
@@ -64,7 +64,10 @@ internal sealed class NodeServices
         Reads = new LinearizableReads(
             replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, observation);
         Upkeep = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, observation);
-        Quota = new Quota(store.Backend, store.Alarms, Log, member.MemberId, configuration.Storage.QuotaBytes ?? 0);
+        Quota = new Quota(store.Backend, store.Alarms, Log, member.MemberId, configuration.Storage.QuotaBytes ?? 0)
+        {
+            Memory = Budget,
+        };
         _gate = new Authorizer(store.Auth, store, logins.Tokens, configuration.Tls.Client.RequiresCertificates);
         _headers = new ResponseHeaders(member.ClusterId, member.MemberId, replicated.View, store.Kv);
         var leader = new LeaderForwarder(

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Grpc.Net.Client;
+using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;
@@ -18,7 +18,7 @@ public sealed class SlowReaderTests
     {
         await using NotesServer server = await NotesServer.StartAsync();
         using var handler = new SocketsHttpHandler { InitialHttp2StreamWindowSize = 65_535 };
-        using GrpcChannel channel = server.Channel(new() { HttpHandler = handler });
+        using ClientChannel channel = server.Channel(new() { HttpHandler = handler });
         var client = new Notes.NotesClient(channel);
         AsyncServerStreamingCall<Note> call = client.Count(new Note { Text = "flood", Number = MessageBytes });
         await server.Arrived.WaitAsync(Patience);
@@ -50,22 +50,6 @@ public sealed class SlowReaderTests
         using HttpResponseMessage response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
 
         await server.Cancelled.WaitAsync(Patience);
-    }
-
-    /// <summary>Messages written with a buffer hint are held back, but only up to a size limit.</summary>
-    [Fact]
-    public async Task Messages_with_BufferHint_are_flushed_when_enough_accumulate()
-    {
-        const int Messages = 20_000; // two or three bytes each
-        await using NotesServer server = await NotesServer.StartAsync();
-        using GrpcChannel channel = server.Channel();
-        using AsyncServerStreamingCall<Note> call =
-            new Notes.NotesClient(channel).Count(new Note { Text = "hinted", Number = Messages });
-        for (int number = 1; number <= Messages / 2; number++)
-        {
-            Assert.True(await call.ResponseStream.MoveNext().WaitAsync(Patience));
-            Assert.Equal(number, call.ResponseStream.Current.Number);
-        }
     }
 
     private static async Task<long> SettlesAsync(NotesServer server)

@@ -1,0 +1,35 @@
+using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Ordering;
+using Kv.Operator.Tests.RealNodes;
+using Kv.Operator.Tests.Reconciling;
+using Kv.Operator.Tests.Scenarios;
+using Xunit.Sdk;
+using Xunit.v3;
+
+// These tests mostly wait for processes, so more threads than cores keep the CPUs busy.
+[assembly: CollectionBehavior(MaxParallelThreads = 3)]
+[assembly: TestCollectionOrderer(typeof(LongestFirst))]
+
+namespace Kv.Operator.Tests.Ordering;
+
+/// <summary>Starts the slowest collections first, so that the run does not end with one of them running alone.
+/// </summary>
+public sealed class LongestFirst : ITestCollectionOrderer
+{
+    private static readonly string[] Long =
+    [
+        UntimedScenarioCollection.Name, nameof(StormTests), nameof(CrashTests), nameof(InstallTests),
+        nameof(RecoveryScenarios), nameof(NodeLossTests), nameof(ContainerTests), nameof(ReplacementTests),
+    ];
+
+    public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)
+        where T : ITestCollection => [.. testCollections.OrderBy(PlaceOf)];
+
+    private static int PlaceOf<T>(T collection)
+        where T : ITestCollection
+    {
+        int place = Array.FindIndex(
+            Long, name => collection.TestCollectionDisplayName.Contains(name, StringComparison.Ordinal));
+        return place < 0 ? Long.Length : place;
+    }
+}

@@ -1,0 +1,240 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Snapshots;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+/// <summary>Runs the snapshot and schedule reconcilers against simulated Jobs, pods and storage in one thread. A
+/// crashed operator is replaced by a new one with no in-memory state.</summary>
+internal sealed class SnapshotHarness : IDisposable
+{
+    private SnapshotReconciler _snapshots;
+    private ScheduleReconciler _schedules;
+
+    public SnapshotHarness(SnapshotScheduleSpec? schedule = null)
+    {
+        Api = new MemoryApi(CallFaultInjector, Clock);
+        Api.Add(new V1KvCluster
+        {
+            Metadata = new V1ObjectMeta { Name = "demo", NamespaceProperty = "default", Uid = "u-1" },
+            Spec = new KvClusterSpec { Snapshots = schedule, AllowedSnapshotDestinations = [ToS3()] },
+            Status = new KvClusterStatus
+            {
+                ClusterId = "abc",
+                Members = [new KvMemberStatus { Name = "demo-0", Role = "Leader" }],
+            },
+        });
+        (_snapshots, _schedules) = Reconcilers();
+    }
+
+    /// <summary>Adds snapshots to the world of a cluster.</summary>
+    public SnapshotHarness(Harness world)
+    {
+        (Api, CallFaultInjector, Clock) = (world.Api, world.CallFaultInjector, world.Clock);
+        (_snapshots, _schedules) = Reconcilers();
+    }
+
+    /// <summary>Null while the operator uses finalizers.</summary>
+    public WatchedDeletions? Deletions { get; private set; }
+
+    public CallFaultInjector CallFaultInjector { get; } = new();
+
+    public ManualTime Clock { get; } = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
+
+    public MemoryApi Api { get; }
+
+    public List<string> Events { get; } = [];
+
+    public int Deaths { get; private set; }
+
+    /// <summary>The stored files: maps each URL to its owner.</summary>
+    public Dictionary<string, string> Kept { get; } = [];
+
+    /// <summary>Every file ever written.</summary>
+    public List<string> Written { get; } = [];
+
+    /// <summary>If set, Jobs fail.</summary>
+    public bool DoJobsFail { get; set; }
+
+    /// <summary>If set, another snapshot's file at the location fails the Job, as in kv-node, instead of the test.
+    /// </summary>
+    public bool MayCollide { get; init; }
+
+    /// <summary>If set, Jobs get no pod.</summary>
+    public bool AreJobsStuck { get; set; }
+
+    /// <summary>If set, pods get a container that never exits, so their Jobs never end.</summary>
+    public bool HasSidecar { get; set; }
+
+    public IReadOnlyList<V1KvSnapshot> Snapshots => Api.All<V1KvSnapshot>();
+
+    public V1KvSnapshot Only => Assert.Single(Snapshots);
+
+    public void AddSnapshot(SnapshotDestination destination, SnapshotDeletion deletion = SnapshotDeletion.Retain) =>
+        Api.Add(new V1KvSnapshot
+        {
+            Metadata = new V1ObjectMeta { Name = "one", NamespaceProperty = "default" },
+            Spec = new KvSnapshotSpec { Cluster = "demo", Destination = destination, DeletionPolicy = deletion },
+        });
+
+    public void AddClaim() => Api.Add(new V1PersistentVolumeClaim
+    {
+        Metadata = new V1ObjectMeta { Name = "backups", NamespaceProperty = "default" },
+    });
+
+    /// <summary>Adds the credentials for <see cref="ToS3"/>.</summary>
+    public void AddSecret() => Api.Add(new V1Secret
+    {
+        Metadata = new V1ObjectMeta { Name = "access", NamespaceProperty = "default" },
+        Data = new Dictionary<string, byte[]> { ["accessKeyId"] = [1], ["secretAccessKey"] = [2] },
+    });
+
+    public static SnapshotDestination ToClaim() =>
+        new() { PersistentVolumeClaim = new ClaimDestination { ClaimName = "backups" } };
+
+    public static SnapshotDestination ToS3() =>
+        new() { S3 = new S3Destination { Bucket = "bucket", CredentialsSecret = "access" } };
+
+    /// <summary>Replaces the operator with a new process that watches for deletions.</summary>
+    public void StartWatching()
+    {
+        Deletions = new WatchedDeletions(Api, new Listener(Events), Clock);
+        (_snapshots, _schedules) = Reconcilers();
+    }
+
+    /// <summary>Runs several rounds of reconciles and simulation ticks.</summary>
+    public async Task StepAsync(int count = 12)
+    {
+        for (int step = 0; step < count; step++)
+        {
+            if (Deletions is not null)
+                await PassAsync(Deletions.StepAsync);
+            await PassAsync(() => _schedules.ReconcileAsync("default", "demo", CancellationToken.None));
+            foreach (V1KvSnapshot snapshot in Snapshots)
+                await PassAsync(() => _snapshots.ReconcileAsync("default", snapshot.Name(), CancellationToken.None));
+            RunJobs();
+            Clock.Advance(TimeSpan.FromSeconds(1));
+        }
+    }
+
+    /// <summary>Deletes a KvSnapshot as a user would.</summary>
+    public void Delete(string name)
+    {
+        if (Snapshots.Single(each => each.Name() == name).Metadata.Finalizers is { Count: > 0 })
+            Api.MarkDeleted<V1KvSnapshot>(name);
+        else
+            Api.Remove<V1KvSnapshot>(name);
+    }
+
+    public void Dispose() => Api.Dispose();
+
+    private async Task PassAsync(Func<Task> pass)
+    {
+        try
+        {
+            await pass();
+        }
+        catch (OperatorDiedException)
+        {
+            Deaths++;
+            (_snapshots, _schedules) = Reconcilers();
+        }
+        catch (Exception refused) when (refused is KubernetesException or HttpRequestException or TimeoutException)
+        {
+            // The work queue would retry.
+        }
+    }
+
+    private (SnapshotReconciler Snapshots, ScheduleReconciler Schedules) Reconcilers()
+    {
+        var events = new Listener(Events);
+        return (new SnapshotReconciler(Api, events, new OperatorDefaults(), Clock) { Deletions = Deletions?.Watch },
+            new ScheduleReconciler(Api, events, Clock));
+    }
+
+    public void RunJobs()
+    {
+        foreach (V1Job job in Api.All<V1Job>())
+        {
+            bool hasPod = Api.All<V1Pod>().Any(pod => pod.IsOwnedBy(job));
+            if (!AreJobsStuck && !hasPod && job.Status?.Conditions is not { Count: > 0 })
+                Run(job);
+        }
+    }
+
+    private void Run(V1Job job)
+    {
+        IList<string> args = job.Spec.Template.Spec!.Containers![0].Args!;
+        string owner = ValueOf(args, "--owner");
+        string message = "";
+        bool isOccupied = MayCollide && args[1] == "take" &&
+            Kept.GetValueOrDefault(ValueOf(args, "--to"), owner) != owner;
+        bool fails = DoJobsFail || isOccupied;
+        if (fails)
+            message = """{"error":"the disk is on fire"}""";
+        else if (args[1] == "take")
+            message = Take(ValueOf(args, "--to"), owner);
+        else if (Kept.GetValueOrDefault(ValueOf(args, "--at")) == owner)
+            Kept.Remove(ValueOf(args, "--at"));
+
+        V1Pod pod = PodOf(job, message, fails);
+        if (HasSidecar)
+            pod.Status.ContainerStatuses!.Insert(0, new() { Name = "istio-proxy", State = new() { Running = new() } });
+        Api.Add(pod);
+        if (HasSidecar)
+            return;
+        Api.Change<V1Job>(job.Name(), done => done.Status = new V1JobStatus
+        {
+            Conditions = [new V1JobCondition { Type = fails ? "Failed" : "Complete", Status = "True" }],
+        });
+    }
+
+    private string Take(string url, string owner)
+    {
+        Assert.True(Kept.TryAdd(url, owner) || Kept[url] == owner, $"{url} is another's.");
+        Written.Add(url);
+        return """{"revision":7,"size":512,"sha256":"ab","location":"x","verified":true}""";
+    }
+
+    private static V1Pod PodOf(V1Job job, string message, bool fails) => new()
+    {
+        Metadata = new V1ObjectMeta
+        {
+            Name = $"{job.Name()}-pod",
+            NamespaceProperty = "default",
+            Labels = job.Spec.Template.Metadata!.Labels,
+            OwnerReferences = [job.MakeOwnerReference()],
+        },
+        Status = new V1PodStatus
+        {
+            ContainerStatuses =
+            [
+                new V1ContainerStatus
+                {
+                    Name = SnapshotJob.Container,
+                    State = new V1ContainerState
+                    {
+                        Terminated = new V1ContainerStateTerminated
+                        {
+                            ExitCode = fails ? 1 : 0, Message = message,
+                        },
+                    },
+                },
+            ],
+        },
+    };
+
+    private static string ValueOf(IList<string> args, string flag) =>
+        args.Single(each => each.StartsWith(flag + "=", StringComparison.Ordinal))[(flag.Length + 1)..];
+
+    private sealed class Listener(List<string> heard) : ISnapshotEvents
+    {
+        public void Publish(
+            k8s.IKubernetesObject<V1ObjectMeta> about, bool isWarning, string reason, string message) =>
+            heard.Add($"{reason} {message}");
+    }
+}
