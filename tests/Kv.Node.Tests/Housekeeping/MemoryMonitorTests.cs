@@ -96,7 +96,7 @@ public sealed class MemoryMonitorTests
 
         public void Trim()
         {
-            Collect();
+            GarbageBytes = 0;
             Trims++;
         }
     }
