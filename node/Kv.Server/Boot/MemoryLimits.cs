@@ -26,6 +26,7 @@ internal static class MemoryLimits
 
     // Three batches can wait for the database file, and a commit copies two of them twice outside the heap.
     private const int BatchPart = 64;
+    private const long BatchBytesMax = 8 << 20;
     private const int WatchPart = 16;
 
     // Applied entries stay in memory on an idle member, so they are limited on large machines too.
@@ -77,8 +78,8 @@ internal static class MemoryLimits
 
     public static BackendOptions Fit(BackendOptions options, long memoryBytes) => options with
     {
-        BatchBytesMax = Math.Min(options.BatchBytesMax, memoryBytes / BatchPart),
-        PendingBytesMax = Math.Min(options.PendingBytesMax, memoryBytes / BatchPart),
+        BatchBytesMax = Math.Min(BatchBytesMax, memoryBytes / BatchPart),
+        PendingBytesMax = Math.Min(BatchBytesMax, memoryBytes / BatchPart),
     };
 
     public static WatchLimits Fit(WatchLimits limits, long memoryBytes) => limits with
