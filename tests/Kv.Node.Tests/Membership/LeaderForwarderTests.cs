@@ -32,7 +32,7 @@ public sealed class LeaderForwarderTests : IDisposable
     public async Task A_failed_call_to_the_leader_is_retried(Exception fault)
     {
         int asked = 0;
-        string answer = await Eventually.Deadline).AskAsync<string>(
+        string answer = await Calls(Eventually.Deadline).AskAsync<string>(
             () => throw new InvalidOperationException("It does not lead."),
             (url, _) => asked++ == 0 ? throw fault : Task.FromResult<string?>(url.ToString()),
             CancellationToken.None);
@@ -44,7 +44,7 @@ public sealed class LeaderForwarderTests : IDisposable
     [Fact]
     public async Task A_leader_change_ends_the_wait_for_the_former_leader()
     {
-        Task<string> answer = Eventually.Deadline).AskAsync<string>(
+        Task<string> answer = Calls(Eventually.Deadline).AskAsync<string>(
             () => Task.FromResult<string?>("here"),
             (_, given) => new TaskCompletionSource<string?>().Task.WaitAsync(given),
             CancellationToken.None);
