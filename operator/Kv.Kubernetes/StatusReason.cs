@@ -15,7 +15,6 @@ public static class StatusReason
     public const string NamespaceTerminating = "NamespaceTerminating";
     public const string NotFound = "NotFound";
     public const string RequestEntityTooLarge = "RequestEntityTooLarge";
-    public const string ServerTimeout = "ServerTimeout";
     public const string Timeout = "Timeout";
     public const string TooManyRequests = "TooManyRequests";
     public const string Unauthorized = "Unauthorized";

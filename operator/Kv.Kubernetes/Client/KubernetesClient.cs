@@ -118,7 +118,7 @@ public sealed class KubernetesClient : IKubernetesClient
         return _transport.SendAsync<TEntity>(With(request, options), cancellationToken);
     }
 
-    public Task<TEntity> PatchAsync<TEntity>(
+    public async Task<TEntity> PatchAsync<TEntity>(
         string name,
         string? @namespace,
         V1Patch patch,
@@ -144,7 +144,22 @@ public sealed class KubernetesClient : IKubernetesClient
             },
         };
         request.With("force", isApply && options.Force ? "true" : null);
-        return _transport.SendAsync<TEntity>(With(request, options), cancellationToken);
+        try
+        {
+            return await _transport.SendAsync<TEntity>(With(request, options), cancellationToken);
+        }
+        catch (KubernetesException denied) when (denied.IsForbidden
+            && denied.Message.Contains("cannot patch resource", StringComparison.Ordinal)
+            && patch is { Type: V1Patch.PatchType.MergePatch, Content: JsonObject change })
+        {
+            // Roles written for earlier versions allow only update. Raw JSON keeps the fields that the models lack.
+            string whole = ApiPath.OfObject(EntityKind.Of<TEntity>(), @namespace, name);
+            var read = new ApiRequest(HttpMethod.Get, whole) { Verb = "get" };
+            JsonObject stored = await _transport.SendAsync<JsonObject>(read, cancellationToken);
+            byte[] changed = KubernetesJson.SerializeToUtf8Bytes(MergePatches.Apply(stored, change));
+            var update = new ApiRequest(HttpMethod.Put, path) { Verb = "update", Body = changed };
+            return await _transport.SendAsync<TEntity>(With(update, options), cancellationToken);
+        }
     }
 
     public async Task<bool> DeleteAsync<TEntity>(

@@ -87,6 +87,26 @@ public sealed class RightsTests : IAsyncLifetime
         Assert.Contains(OfFinalizers[0], _heard.Keys);
     }
 
+    [Fact]
+    public async Task A_role_that_allows_update_but_not_patch_still_works()
+    {
+        JsonObject role = Manifests().Single(each => each.Text("kind") == "ClusterRole");
+        foreach (JsonArray verbs in role["rules"]!.AsArray().Select(rule => rule!["verbs"]!.AsArray()))
+        {
+            if (verbs.GetValues<string>().Contains("update"))
+                verbs.Remove(verbs.FirstOrDefault(verb => (string?)verb == "patch"));
+        }
+
+        await ApplyAsync(Manifests().Where(each => each.Text("kind") is not ("Pod" or "ClusterRole")).Append(role));
+        using OperatorRun run = await StartAsync(
+            "--namespaces", "", "--leader-elect", "true", "--lease-namespace", Account);
+
+        await LiveAsync(run);
+
+        Assert.False(_heard[("patch", "", "pods")]);
+        Assert.True(_heard[("update", "", "pods")]);
+    }
+
     public async ValueTask InitializeAsync()
     {
         _sandbox = await SandboxCluster.StartAsync(

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Kubernetes.Json;
 using Kv.Sandbox.ApiServer.Patches;
 using Microsoft.AspNetCore.Http;
 
@@ -52,7 +53,7 @@ internal sealed class LeaseServer
         server.On($"POST {Path}", context => AnswerAsync(context, (body, lease) => lease is null ? body : null));
         server.On($"PATCH {Path}/kv", context => AnswerAsync(context, (body, lease) =>
             (string?)body!["metadata"]?["resourceVersion"] == (string?)lease?["metadata"]?["resourceVersion"]
-                ? MergePatch.Apply(lease!.DeepClone().AsObject(), body.AsObject())
+                ? MergePatches.Apply(lease!.DeepClone().AsObject(), body.AsObject())
                 : null));
     }
 
