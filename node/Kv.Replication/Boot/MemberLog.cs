@@ -150,7 +150,7 @@ public static class MemberLog
     private static IReadOnlyList<string> Repair(Backend backend, RecoveredMembership membership)
     {
         IReadOnlyList<string> repairs = new MembershipStore(backend).Repair(membership.Members);
-        using StoreSnapshot store = StoreSnapshot.Begin(backend);
+        using var store = StoreSnapshot.Begin(backend);
         ConfState? stored = ConfStates.Stored(store);
         if ((stored ?? ConfState.Empty).Equals(membership.Conf))
             return repairs;

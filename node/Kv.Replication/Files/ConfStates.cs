@@ -19,7 +19,7 @@ public static class ConfStates
     public static ConfState AtApplied(
         LogContents contents, IReadOnlyList<Entry> entries, Backend backend, ulong applied)
     {
-        using StoreSnapshot store = StoreSnapshot.Begin(backend);
+        using var store = StoreSnapshot.Begin(backend);
         if (FindStored(store) is { } stored)
             return stored;
         if (contents.From is { Index: > 0, ConfState: null })

@@ -33,7 +33,7 @@ public static class MembershipRecovery
         Backend backend,
         ulong applied)
     {
-        using StoreSnapshot store = StoreSnapshot.Begin(backend);
+        using var store = StoreSnapshot.Begin(backend);
         MemberList stored = store.Members;
         SnapFile? file = LoadFile(disk, files, contents.From);
         V2Document? document = file is null ? null : TryRead(file.Document);

@@ -35,7 +35,7 @@ public sealed class OutgoingSnapshot : IDisposable
     /// than the message's.</summary>
     internal static OutgoingSnapshot? Begin(Backend backend, Message wanted)
     {
-        StoreSnapshot store = StoreSnapshot.Begin(backend);
+        var store = StoreSnapshot.Begin(backend);
         if (store.Index < wanted.Snapshot!.Id.Index || store.Term == 0 || store.Term > wanted.Term)
         {
             store.Dispose();

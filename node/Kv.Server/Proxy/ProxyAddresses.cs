@@ -3,7 +3,6 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Kv.Grpc.Discovery;
 using Kv.Primitives;
-using Kv.Server.Configuration;
 
 namespace Kv.Server.Proxy;
 

@@ -1,7 +1,6 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Kv.Node.Tests.Grpc;
 using Kv.Node.Tests.Store;
 using Kv.Storage;
 using Kv.Store;

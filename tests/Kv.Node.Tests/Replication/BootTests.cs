@@ -95,7 +95,7 @@ public sealed class BootTests
         using SteppedMember again = Start(disk, founders: 1);
         Assert.Equal([1UL], again.Status.Conf.Voters.Select(voter => voter.Value));
         again.Commit();
-        using StoreSnapshot store = StoreSnapshot.Begin(again.Store.Backend);
+        using var store = StoreSnapshot.Begin(again.Store.Backend);
         Assert.Equal([1UL], ConfStates.Of(store).Voters.Select(voter => voter.Value));
     }
 
@@ -174,7 +174,7 @@ public sealed class BootTests
         SimulatedDisk disk = world.Cluster.Disk(world.Id);
         ulong index = world.Leader.View.Applied;
         world.Leader.Commit();
-        using (StoreSnapshot sent = StoreSnapshot.Begin(world.Leader.Store.Backend))
+        using (var sent = StoreSnapshot.Begin(world.Leader.Store.Backend))
         {
             byte[] pages = new byte[sent.Bytes];
             sent.Read(0, pages);

@@ -204,7 +204,7 @@ public sealed class InstallTests
     {
         using var world = new LaggingFollowerCluster();
         world.Leader.Commit();
-        using StoreSnapshot sent = StoreSnapshot.Begin(world.Leader.Store.Backend);
+        using var sent = StoreSnapshot.Begin(world.Leader.Store.Backend);
         Assert.Equal(world.Leader.View.Applied, sent.Index);
         Assert.Equal(world.Leader.View.Term, sent.Term);
         Assert.Equal(world.Leader.Status.Conf, ConfStates.Of(sent));

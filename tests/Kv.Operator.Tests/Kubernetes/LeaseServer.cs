@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Kv.Kubernetes.Json;
-using Kv.Sandbox.ApiServer.Patches;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Tests.Kubernetes;
