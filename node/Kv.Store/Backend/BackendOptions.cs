@@ -21,5 +21,5 @@ public sealed record BackendOptions
     public long BatchBytesMax { get; init; } = 8 << 20;
 
     /// <summary>If commits fall behind, the apply thread blocks when the active batch reaches this size.</summary>
-    public long PendingBytesMax { get; init; } = 8 << 20;
+    public long PendingBytesMax { get; init; } = 64 << 20;
 }
