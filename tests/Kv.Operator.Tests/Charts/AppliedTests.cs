@@ -3,7 +3,6 @@ using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
-using Kv.Sandbox.Kubelet;
 
 namespace Kv.Operator.Tests.Charts;
 

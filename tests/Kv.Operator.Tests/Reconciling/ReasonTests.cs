@@ -26,7 +26,7 @@ public sealed partial class ReasonTests
         HashSet<(string, string)> documented = [.. Documented()];
 
         IEnumerable<(string, string)> unknown = (await GivenAsync()).Where(each => !documented.Contains(each) &&
-            !(each.Item1 == "Open" && Trust.ExposureTests.IsDocumented(each.Item2)) &&
+            !(each.Item1 == "Open" && ExposureTests.IsDocumented(each.Item2)) &&
             !(each.Item1 == "Ready" && documented.Contains(("Progressing", each.Item2))));
 
         Assert.Empty(unknown);

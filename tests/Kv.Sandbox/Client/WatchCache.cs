@@ -39,7 +39,7 @@ internal sealed class WatchCache(SandboxClient client, string path, Action onCha
             catch (Exception fault) when (IsPassing(fault))
             {
                 // The server is unavailable or the version has expired; list again.
-                await Kubelet.Pause.ForAsync(RetryPause, CancellationToken.None);
+                await Pause.ForAsync(RetryPause, CancellationToken.None);
             }
         }
     }

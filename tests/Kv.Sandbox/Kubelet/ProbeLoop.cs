@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;

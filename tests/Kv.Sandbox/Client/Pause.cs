@@ -1,4 +1,4 @@
-namespace Kv.Sandbox.Kubelet;
+namespace Kv.Sandbox.Client;
 
 /// <summary>Deliberate delays, such as backoff and those that a pod spec requests.</summary>
 internal static class Pause

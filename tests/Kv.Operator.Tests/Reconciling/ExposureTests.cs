@@ -3,11 +3,10 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
-using Kv.Operator.Tests.Reconciling;
 using Kv.Operator.Tests.Scenarios;
 using static System.StringComparison;
 
-namespace Kv.Operator.Tests.Trust;
+namespace Kv.Operator.Tests.Reconciling;
 
 public sealed class ExposureTests
 {
