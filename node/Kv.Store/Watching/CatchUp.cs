@@ -6,7 +6,8 @@ namespace Kv.Store.Watching;
 internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySink
 {
     // A stream that is not read holds a step twice, as events and as a response, so steps are usually small. A few
-    // large revisions are still read together, so that responses and fragments end where etcd's do.
+    // large revisions are still read together, and a watcher that asked for fragments gets a full step, so that
+    // responses and fragments end where etcd's do.
     private const int UsualBytesMax = 512 * 1024;
     private const int RevisionsMin = 4;
 
@@ -53,10 +54,11 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
     /// <paramref name="delivery"/>.</summary>
     public void Step(long current, Delivery delivery, List<Watcher> arrived)
     {
-        long from = _watchers[_turn++ % _watchers.Count].Next;
+        Watcher picked = _watchers[_turn++ % _watchers.Count];
+        long from = picked.Next;
         Invariant.Require(from <= current);
 
-        long end = Read(from, current);
+        long end = Read(from, current, picked.Request.Fragment);
         Invariant.Require(end > from);
         end = Math.Min(end, current + 1);
 
@@ -82,9 +84,9 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
 
     void IHistorySink.Add(in Change change) => _read.Add(change);
 
-    private long Read(long from, long current)
+    private long Read(long from, long current, bool isFragmented)
     {
-        int bytes = Math.Min(UsualBytesMax, limits.CatchUpBytesMax);
+        int bytes = isFragmented ? limits.CatchUpBytesMax : Math.Min(UsualBytesMax, limits.CatchUpBytesMax);
         long end = history.ReadChanges(from, limits.CatchUpRevisionsMax, bytes, this);
         long missing = from + Math.Min(RevisionsMin, limits.CatchUpRevisionsMax) - end;
         return missing > 0 && end <= current && bytes < limits.CatchUpBytesMax
