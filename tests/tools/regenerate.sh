@@ -6,16 +6,16 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-rewrite() { # PROJECT CLASS
-    KV_REWRITE=1 dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor -reporter quiet -class "*.$2"
+rewrite() { # PROJECT METHODS
+    KV_REWRITE=1 dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor -reporter quiet -method "*.$2"
 }
 
 build() { dotnet build "$1" -c Release -v q --nologo -p:RunAnalyzers=false; }
 
 build KvOperator.sln
-rewrite Kv.Node.Tests FlagTableTests
-for class in CrdTests ApiReferenceTests GoldenTests; do
-    rewrite Kv.Operator.Tests "$class"
+rewrite Kv.Node.Tests 'FlagTableTests.*'
+for methods in CRD_files_are_up_to_date 'ApiReferenceTests.*' 'GoldenTests.*'; do
+    rewrite Kv.Operator.Tests "$methods"
 done
 command -v helm > /dev/null || PATH=$(bash tests/tools/get-kubectl.sh):$PATH
 bash charts/generate.sh
