@@ -91,7 +91,7 @@ public sealed class CallObserverTests : IDisposable
         using ClientChannel channel = server.Channel();
         var client = new Notes.NotesClient(channel);
         await client.EchoAsync(new Note { Text = "text" });
-        await Eventually.HoldsAsync(() => _log.Lines.Count == 1, "the call is told");
+        await Eventually.HoldsAsync(() => _log.Lines.Count == 1, "the call is logged");
 
         Assert.Matches(
             "^Warning: request stats start time=2.* time spent=00:00:0.* remote=127\\.0\\.0\\.1:\\d+ " +

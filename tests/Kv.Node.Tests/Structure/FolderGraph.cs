@@ -4,7 +4,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Kv.Node.Tests.Structure;
 
-/// <summary>Finds which folders of a project name the types of which others. The root folder is ".". Program.cs may use
+/// <summary>Finds the dependencies between the folders of a project. The root folder is ".". Program.cs may use
 /// everything.</summary>
 internal sealed class FolderGraph
 {
