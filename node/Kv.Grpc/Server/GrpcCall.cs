@@ -22,6 +22,7 @@ public sealed class GrpcCall : ServerCallContext
     private Status _status;
     private Status? _endedWith;
     private WriteOptions? _writeOptions;
+    private Action? _resume;
 
     internal GrpcCall()
     {
@@ -44,8 +45,7 @@ public sealed class GrpcCall : ServerCallContext
     /// <summary>The call's trace span, if the observer has started one.</summary>
     public Activity? Span { get; set; }
 
-    /// <summary>The object that the call waited for in <see cref="WaitingCalls"/>. Set when the handler runs again
-    /// after the wait.</summary>
+    /// <summary>The object that a parked call waited for. Set when the handler runs again after the wait.</summary>
     public object? WaitedFor { get; internal set; }
 
     /// <summary>The total size of the messages received so far.</summary>
@@ -175,6 +175,17 @@ public sealed class GrpcCall : ServerCallContext
     /// call must then be rejected.</summary>
     public bool TryHold(long bytes) => Share.TryHold(bytes);
 
+    /// <summary>Parks the call until an event of its own, as <see cref="WaitingCalls"/> does for a shared one. Unlike
+    /// awaiting, this allocates nothing.</summary>
+    /// <returns>The action that runs the handler again, or null if the handler must await the event itself.</returns>
+    public Action? TryPark(object what)
+    {
+        if (IsAwaited || Transport.Features is not IResumableStream)
+            return null;
+        WaitedFor = what;
+        return _resume ??= Resume;
+    }
+
     internal void CountReceived(long bytes)
     {
         ReceivedBytes += bytes;
@@ -243,6 +254,13 @@ public sealed class GrpcCall : ServerCallContext
             CallHeaders.Write(_responseTrailers, target);
 
         Close(status.StatusCode);
+    }
+
+    private void Resume()
+    {
+        var stream = (IResumableStream)Transport.Features!;
+        stream.Queue();
+        stream.WakeConnection();
     }
 
     private void Close(StatusCode code)

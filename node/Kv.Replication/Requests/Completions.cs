@@ -1,7 +1,7 @@
 namespace Kv.Replication;
 
-/// <summary>Completes a batch of proposals in one thread pool work item, which also writes their responses. The apply
-/// thread fills it and then calls <see cref="Send"/>.</summary>
+/// <summary>Completes a batch of proposals in one thread pool work item. The apply thread fills it and then calls
+/// <see cref="Send"/>.</summary>
 internal sealed class Completions : IThreadPoolWorkItem
 {
     private readonly List<Proposal> _settled = [];

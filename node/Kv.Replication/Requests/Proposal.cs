@@ -25,6 +25,9 @@ public sealed class Proposal : IValueTaskSource<KvError>
     /// <summary>The response, which the apply thread writes.</summary>
     public Reply Reply { get; } = new();
 
+    /// <summary>The result of a completed proposal.</summary>
+    public KvError Error { get; private set; }
+
     /// <summary>When the entry was applied, by the apply observer's clock. 0 if it was not applied or there is no
     /// observer.</summary>
     public long AppliedAt { get; internal set; }
@@ -40,8 +43,6 @@ public sealed class Proposal : IValueTaskSource<KvError>
     internal long Round => Volatile.Read(ref _state) / RoundStep;
 
     internal bool MayBePooled { get; private set; }
-
-    internal KvError Error { get; private set; }
 
     private bool IsInBacklog { get; set; }
 

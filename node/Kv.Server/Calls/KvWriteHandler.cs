@@ -24,6 +24,8 @@ internal sealed class KvWriteHandler(
 
     public ValueTask<Status> PutAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
+        if (call.WaitedFor is Proposal done)
+            return new ValueTask<Status>(Answer(done, done.Error, _puts, call, reply));
         KvError unknown = gate.Identify(call, out Caller caller);
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(LoggedRequest.PutField, request, id, caller.UserName, caller.AuthRevision);
@@ -38,6 +40,8 @@ internal sealed class KvWriteHandler(
 
     public ValueTask<Status> DeleteRangeAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
+        if (call.WaitedFor is Proposal done)
+            return new ValueTask<Status>(Answer(done, done.Error, _deletes, call, reply));
         KvError unknown = gate.Identify(call, out Caller caller);
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(
@@ -50,6 +54,8 @@ internal sealed class KvWriteHandler(
 
     public ValueTask<Status> TxnAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
+        if (call.WaitedFor is Proposal done)
+            return new ValueTask<Status>(Answer(done, done.Error, _txns, call, reply));
         KvError unknown = gate.Identify(call, out Caller caller);
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(LoggedRequest.TxnField, request, id, caller.UserName, caller.AuthRevision);
@@ -63,15 +69,35 @@ internal sealed class KvWriteHandler(
         return error == KvError.None ? ProposeAsync(entry, _txns, call, reply) : RefuseAsync(error);
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<Status> ProposeAsync(
-        byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply)
+    private ValueTask<Status> ProposeAsync(byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply)
     {
         Proposal proposal = proposer.Rent();
         RequestTrace? trace = call.Span is null ? null : RequestTrace.Of(call.Span);
         observer.OnProposing();
-        KvError error = await proposer.Propose(proposal, entry, trace);
+        ValueTask<KvError> outcome = proposer.Propose(proposal, entry, trace);
+        if (trace is not null || outcome.IsCompleted || call.TryPark(proposal) is not { } resume)
+            return AwaitAsync(outcome, proposal, entry, trace, times, call, reply);
+        outcome.GetAwaiter().UnsafeOnCompleted(resume);
+        return new ValueTask<Status>(WaitingCalls.Waits);
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<Status> AwaitAsync(
+        ValueTask<KvError> outcome,
+        Proposal proposal,
+        byte[] entry,
+        RequestTrace? trace,
+        OutcomeHistogram times,
+        GrpcCall call,
+        MessageWriter reply)
+    {
+        KvError error = await outcome;
         trace?.End(entry, proposal.AppliedAt, error);
+        return Answer(proposal, error, times, call, reply);
+    }
+
+    private Status Answer(Proposal proposal, KvError error, OutcomeHistogram times, GrpcCall call, MessageWriter reply)
+    {
         call.DoneAt = proposal.AppliedAt;
         observer.OnEnded(times, call.BegunAt, proposal.AppliedAt, error);
         if (error == KvError.None)
