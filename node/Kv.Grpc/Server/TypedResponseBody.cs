@@ -46,8 +46,8 @@ internal sealed class TypedResponseBody(GrpcCall call) : PipeWriter
     {
         Invariant.Require(_remainingBytes == 0);
 
-        // A client that does not read its responses must not hold a call beyond its deadline.
-        if (!cancellationToken.CanBeCanceled && call.HasDeadline)
+        // A client that does not read its responses must not hold a call beyond its deadline or cancellation.
+        if (!cancellationToken.CanBeCanceled && (call.HasDeadline || call.Entry!.IsStreaming))
             cancellationToken = call.CancellationToken;
         FlushResult flushed = await call.Transport.ResponseBody.Writer.FlushAsync(cancellationToken);
         return flushed.IsCompleted

@@ -45,6 +45,9 @@ internal sealed class WatchSession
             CancellationToken.None,
             TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
+
+        // One registration is cheaper than one per response. A blocked write ends with the call anyway.
+        using CancellationTokenRegistration waking = ended.Token.Register(() => _ready.Writer.TryWrite(true));
         try
         {
             while (true)
@@ -53,14 +56,15 @@ internal sealed class WatchSession
                 while (_stream.TryRead(out WatchOutput? output))
                 {
                     ResumeReading();
-                    await responses.WriteAsync(output, _context.CancellationToken);
+                    await responses.WriteAsync(output, CancellationToken.None);
                     begunAt = _observer.OnSent(output, begunAt);
                 }
 
                 ResumeReading();
                 if (listening.IsFaulted)
                     await listening;
-                await _ready.Reader.ReadAsync(_context.CancellationToken);
+                ended.Token.ThrowIfCancellationRequested();
+                await _ready.Reader.ReadAsync(CancellationToken.None);
             }
         }
         catch (OperationCanceledException) when (_context.CancellationToken.IsCancellationRequested)
