@@ -12,6 +12,9 @@ internal readonly struct TreeSpill(WriteTransaction transaction, double fillPerc
     private const int LeafItemsMin = 1;
     private const int PartItemsMin = 2;
 
+    // A leaf that starts with a value of this size holds nothing else, because any change rewrites the whole leaf.
+    private const int LargeItemBytes = 64 * 1024;
+
     private int PageSize => transaction.PageSize;
 
     /// <summary>Merges undersized nodes with a sibling and returns the new root. A root with only one child is replaced
@@ -148,6 +151,12 @@ internal readonly struct TreeSpill(WriteTransaction transaction, double fillPerc
     /// split.</summary>
     private int Cut(Node node, int from, long bytesLeft, out long bytes)
     {
+        if (node.IsLeaf && bytesLeft > LargeItemBytes && node[from].Bytes >= LargeItemBytes)
+        {
+            bytes = PageLayout.HeaderBytes + PageLayout.ElementBytes + node[from].Bytes;
+            return from + 1;
+        }
+
         bytes = bytesLeft;
         if (bytesLeft <= PageSize || node.Count - from <= 2 * PartItemsMin)
             return node.Count;
