@@ -4,6 +4,8 @@ namespace Kv.Storage.Pages;
 /// as long as the bucket.</summary>
 public ref struct BucketSeekHint
 {
+    private const int LeavesAhead = 3;
+
     private readonly Page _leaf;
     private readonly Page _parent;
     private readonly int _child;
@@ -41,6 +43,8 @@ public ref struct BucketSeekHint
         Page leaf = state.GetPage(_parent.Child(child));
         if (!leaf.IsLeaf || leaf.Count == 0 || !leaf.LeafKey(0).SequenceEqual(key) || leaf.IsBucket(0))
             return false;
+        if (child + LeavesAhead < _parent.Count)
+            state.Prefetch(_parent.Child(child + LeavesAhead), leaf);
         this = new BucketSeekHint(leaf, 0, _parent, child);
         return true;
     }

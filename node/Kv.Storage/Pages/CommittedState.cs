@@ -90,6 +90,18 @@ internal sealed unsafe class CommittedState
         return start;
     }
 
+    /// <summary>Prefetches a leaf's header and first keys, assuming that it is laid out like another leaf.</summary>
+    public void Prefetch(PageId id, in Page similar)
+    {
+        const int KeysMax = 8;
+        if (id.Value >= _highWater)
+            return;
+        byte* start = _start + (id.Value * _pageSize);
+        CpuCache.Prefetch(start);
+        for (int index = 0; index < Math.Min(similar.Count, KeysMax); index++)
+            CpuCache.Prefetch(start + similar.KeyOffset(index));
+    }
+
     [DoesNotReturn]
     public void ThrowCorrupt(PageId page, string finding) =>
         CorruptDataException.Throw($"{_path}, page {page}", finding);

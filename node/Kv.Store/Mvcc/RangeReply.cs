@@ -1,4 +1,5 @@
 using System.Buffers;
+using Kv.Storage;
 using Kv.Wire;
 
 namespace Kv.Store;
@@ -16,6 +17,7 @@ public sealed class RangeReply : IDisposable
     private const int StreamField = 1;
     private const int PrefixBytesMax = 6;
     private const int TailBytesMax = 2 + 11;
+    private const int RowsAhead = 3;
     private const long PlaceBytes = 16;
 
     private static readonly ReplyPool<RangeReply> Pool = new(static () => new RangeReply());
@@ -180,6 +182,21 @@ public sealed class RangeReply : IDisposable
             return CopyPart(Tail[.._tailLength], 0, destination, ref copied);
 
         ref readonly ValueSlice slice = ref _slices[_next - 1];
+        if (_next + RowsAhead <= _slices.Count && _slices[_next - 1 + RowsAhead] is { IsInPages: true } ahead)
+            CpuCache.Prefetch(ahead.Mapped);
+        if (_offset > 0 || destination.Length - copied < PrefixBytesMax + slice.Length)
+            return CopySplit(slice, destination, ref copied);
+
+        var writer = new ProtoWriter(destination[copied..]);
+        writer.Begin(KeyValuesField, slice.Length);
+        Read(slice).CopyTo(destination[(copied + writer.Written)..]);
+        copied += writer.Written + slice.Length;
+        return true;
+    }
+
+    // Copies a KeyValue that may span several chunks.
+    private bool CopySplit(in ValueSlice slice, Span<byte> destination, ref int copied)
+    {
         Span<byte> prefix = stackalloc byte[PrefixBytesMax];
         var writer = new ProtoWriter(prefix);
         writer.Begin(KeyValuesField, slice.Length);
