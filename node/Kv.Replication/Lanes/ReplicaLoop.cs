@@ -45,6 +45,7 @@ public sealed class ReplicaLoop : IDisposable
             ReplicaEvent[] tick = [ReplicaEvent.Tick];
             long interval = Math.Max(1, (long)(_tick.TotalSeconds * _time.TimestampFrequency));
             var ticks = new TickSchedule(_time.GetTimestamp(), interval);
+            _replica.Handle([]); // replays the log and lets a sole voter campaign, without waiting for a tick
             while (!_stopping)
             {
                 long now = _time.GetTimestamp();
