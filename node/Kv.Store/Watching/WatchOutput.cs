@@ -12,18 +12,12 @@ namespace Kv.Store.Watching;
 /// Fields with default values are omitted.</summary>
 public sealed class WatchOutput
 {
-    private const byte HeaderTag = 0x0a;
-    private const byte ClusterIdTag = 0x08;
-    private const byte MemberIdTag = 0x10;
-    private const byte RevisionTag = 0x18;
-    private const byte RaftTermTag = 0x20;
-
-    private const byte WatchIdTag = 0x10;
-    private const byte CreatedTag = 0x18;
-    private const byte CanceledTag = 0x20;
-    private const byte CompactRevisionTag = 0x28;
-    private const byte CancelReasonTag = 0x32;
-    private const byte FragmentTag = 0x38;
+    private const int WatchIdField = 2;
+    private const int CreatedField = 3;
+    private const int CanceledField = 4;
+    private const int CompactRevisionField = 5;
+    private const int CancelReasonField = 6;
+    private const int FragmentField = 7;
 
     // The maximum size of the leading fields except cancel_reason: a header of four numbers, two more numbers and three
     // flags, with tags.
@@ -87,26 +81,20 @@ public sealed class WatchOutput
 
     internal void SetNotice(WatchNotice notice)
     {
-        int reasonBytes = Encoding.UTF8.GetByteCount(notice.CancelReason);
-        if (_head.Length < HeadBytesMax + Varint.BytesMax + 1 + reasonBytes)
-            _head = new byte[HeadBytesMax + Varint.BytesMax + 1 + reasonBytes];
+        byte[] reason = Encoding.UTF8.GetBytes(notice.CancelReason);
+        if (_head.Length < HeadBytesMax + ProtoWriter.SizeOfBytes(reason.Length))
+            _head = new byte[HeadBytesMax + ProtoWriter.SizeOfBytes(reason.Length)];
 
-        int at = WriteHeader(notice.Revision);
-        at = WriteNumber(at, WatchIdTag, notice.WatchId);
-        at = WriteNumber(at, CreatedTag, notice.IsCreated ? 1 : 0);
-        at = WriteNumber(at, CanceledTag, notice.IsCanceled ? 1 : 0);
-        at = WriteNumber(at, CompactRevisionTag, notice.CompactRevision);
-        if (reasonBytes > 0)
-        {
-            at = WriteNumber(at, CancelReasonTag, reasonBytes);
-            at += Encoding.UTF8.GetBytes(notice.CancelReason, _head.AsSpan(at));
-        }
-
+        ProtoWriter writer = Begin(notice.WatchId, notice.Revision);
+        writer.Number(CreatedField, notice.IsCreated ? 1 : 0);
+        writer.Number(CanceledField, notice.IsCanceled ? 1 : 0);
+        writer.Number(CompactRevisionField, notice.CompactRevision);
+        writer.Bytes(CancelReasonField, reason);
         IsProgress = !notice.IsCreated && !notice.IsCanceled;
-        _headBytes = at;
+        _headBytes = writer.Written;
         _events = null;
         EventCount = 0;
-        EncodedBytes = at;
+        EncodedBytes = _headBytes;
     }
 
     /// <summary>The size of a response without its events.</summary>
@@ -128,29 +116,16 @@ public sealed class WatchOutput
 
     private int WriteHead(long watchId, long revision, bool isFragment)
     {
-        int at = WriteHeader(revision);
-        at = WriteNumber(at, WatchIdTag, watchId);
-        return WriteNumber(at, FragmentTag, isFragment ? 1 : 0);
+        ProtoWriter writer = Begin(watchId, revision);
+        writer.Number(FragmentField, isFragment ? 1 : 0);
+        return writer.Written;
     }
 
-    private int WriteHeader(long revision)
+    private ProtoWriter Begin(long watchId, long revision)
     {
-        const int ContentOffset = 2; // a tag and a one-byte length: the header is under 128 bytes
-        int at = ContentOffset;
-        at = WriteNumber(at, ClusterIdTag, unchecked((long)_identity.ClusterId));
-        at = WriteNumber(at, MemberIdTag, unchecked((long)_identity.MemberId));
-        at = WriteNumber(at, RevisionTag, revision);
-        at = WriteNumber(at, RaftTermTag, unchecked((long)_identity.RaftTerm()));
-        _head[0] = HeaderTag;
-        _head[1] = (byte)(at - ContentOffset);
-        return at;
-    }
-
-    private int WriteNumber(int at, byte tag, long value)
-    {
-        if (value == 0)
-            return at;
-        _head[at] = tag;
-        return at + 1 + Varint.Write(_head.AsSpan(at + 1), unchecked((ulong)value));
+        var writer = new ProtoWriter(_head);
+        new ReplyHeader(_identity.ClusterId, _identity.MemberId, _identity.RaftTerm()).Write(ref writer, revision);
+        writer.Number(WatchIdField, watchId);
+        return writer;
     }
 }

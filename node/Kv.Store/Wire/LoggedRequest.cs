@@ -54,41 +54,22 @@ public readonly ref struct LoggedRequest
     {
         int bodyBytes = checked((int)body.Length);
         int userBytes = Encoding.UTF8.GetByteCount(userName);
-        int headerBytes = 1 + Varint.Size(id);
-        if (userBytes > 0)
-            headerBytes += 1 + Varint.Size((ulong)userBytes) + userBytes;
-        if (authRevision > 0)
-            headerBytes += 1 + Varint.Size(authRevision);
-
-        ulong bodyTag = Tag(field, LengthDelimited);
-        ulong headerTag = Tag(HeaderField, LengthDelimited);
-        int total = Varint.Size(bodyTag) + Varint.Size((ulong)bodyBytes) + bodyBytes
-            + Varint.Size(headerTag) + Varint.Size((ulong)headerBytes) + headerBytes;
-
-        byte[] entry = GC.AllocateUninitializedArray<byte>(total);
-        Span<byte> rest = entry;
-        Put(ref rest, bodyTag);
-        Put(ref rest, (ulong)bodyBytes);
-        body.CopyTo(rest);
-        rest = rest[bodyBytes..];
-        Put(ref rest, headerTag);
-        Put(ref rest, (ulong)headerBytes);
-        Put(ref rest, Tag(HeaderIdField, 0));
-        Put(ref rest, id);
+        int headerBytes = 1 + Varint.Size(id) + ProtoWriter.SizeOfBytes(userBytes)
+            + ProtoWriter.SizeOfNumber(unchecked((long)authRevision));
+        byte[] entry = GC.AllocateUninitializedArray<byte>(SizeOf(field, bodyBytes) + SizeOf(HeaderField, headerBytes));
+        var writer = new ProtoWriter(entry);
+        writer.Begin(field, bodyBytes);
+        body.CopyTo(writer.Take(bodyBytes));
+        writer.Begin(HeaderField, headerBytes);
+        writer.ExplicitNumber(HeaderIdField, id);
         if (userBytes > 0)
         {
-            Put(ref rest, Tag(HeaderUserField, LengthDelimited));
-            Put(ref rest, (ulong)userBytes);
-            rest = rest[Encoding.UTF8.GetBytes(userName, rest)..];
+            writer.Begin(HeaderUserField, userBytes);
+            Encoding.UTF8.GetBytes(userName, writer.Take(userBytes));
         }
 
-        if (authRevision > 0)
-        {
-            Put(ref rest, Tag(HeaderAuthRevisionField, 0));
-            Put(ref rest, authRevision);
-        }
-
-        Invariant.Require(rest.IsEmpty);
+        writer.Number(HeaderAuthRevisionField, unchecked((long)authRevision));
+        Invariant.Require(writer.Written == entry.Length);
         return entry;
     }
 
@@ -168,9 +149,8 @@ public readonly ref struct LoggedRequest
         return !reader.IsMalformed;
     }
 
-    private static void Put(ref Span<byte> rest, ulong value) => rest = rest[Varint.Write(rest, value)..];
-
-    private static ulong Tag(int field, int wireType) => ((ulong)field << WireTypeBits) | (uint)wireType;
+    private static int SizeOf(int field, int length) =>
+        Varint.Size((ulong)field << WireTypeBits) + Varint.Size((ulong)length) + length;
 
     private ref struct Header
     {
