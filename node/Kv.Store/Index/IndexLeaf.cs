@@ -57,7 +57,7 @@ internal sealed class IndexLeaf : IndexNode
         bool isAppending = _isAscending && cut == Count - 1;
         var right = new IndexLeaf
         {
-            Keys = Keys.Slice(cut, Count),
+            Keys = Keys.Slice(cut, Count, leavesRoom: !_isAscending),
             _slots = new KeySlot[isAppending ? Count : GrownCapacity(Count - cut)],
             _lastInsert = isAppending ? 0 : -1,
         };
@@ -67,7 +67,7 @@ internal sealed class IndexLeaf : IndexNode
         // collection frees.
         if (cut < _slots.Length / 2)
             _slots = Slots[..cut].ToArray();
-        Keys = Keys.Slice(0, cut);
+        Keys = Keys.Slice(0, cut, leavesRoom: !_isAscending);
         _lastInsert = cut - 1;
         Summarize();
         right.Summarize();

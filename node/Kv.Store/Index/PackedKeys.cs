@@ -140,7 +140,7 @@ internal struct PackedKeys
 
     /// <summary>Copies the keys from <paramref name="first"/> (inclusive) to <paramref name="end"/> (exclusive),
     /// repacked with their longest common prefix.</summary>
-    public readonly PackedKeys Slice(int first, int end)
+    public readonly PackedKeys Slice(int first, int end, bool leavesRoom = false)
     {
         Invariant.Require(first >= 0 && first < end && end <= _count);
         int longer = Suffix(first).CommonPrefixLength(Suffix(end - 1));
@@ -149,11 +149,12 @@ internal struct PackedKeys
         for (int index = first; index < end; index++)
             bytes += Suffix(index).Length - longer;
 
+        int capacity = leavesRoom ? GrownCapacity(end - first) : end - first;
         var slice = new PackedKeys
         {
-            _bytes = GC.AllocateUninitializedArray<byte>(bytes),
-            _ends = new int[end - first],
-            _heads = new uint[end - first],
+            _bytes = GC.AllocateUninitializedArray<byte>(leavesRoom ? GrownCapacity(bytes) : bytes),
+            _ends = new int[capacity],
+            _heads = new uint[capacity],
             _prefixLength = prefixLength,
             _count = end - first,
         };

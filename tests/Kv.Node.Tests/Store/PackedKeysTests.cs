@@ -35,7 +35,7 @@ public sealed class PackedKeysTests
             {
                 int first = random.Next(0, model.Count / 2);
                 int end = random.Next(first + 1, model.Count + 1);
-                keys = keys.Slice(first, end);
+                keys = keys.Slice(first, end, leavesRoom: random.Next(2) == 0);
                 model = model[first..end];
             }
 
