@@ -52,6 +52,19 @@ public sealed class PageFileTests
         Assert.Equal(length, Read(disk, TestFiles.Path).Length);
     }
 
+    [Fact]
+    public void Appending_a_large_value_rewrites_only_the_previous_one()
+    {
+        using var disk = new SimulatedDisk(new Random(1));
+        using var file = PageFile.Open(disk, TestFiles.Path, new PageFileOptions());
+        for (byte key = 1; key <= 4; key++)
+            PutOne(file, key, 1_000_000);
+
+        // The old copies of the last commits are not free yet.
+        Assert.InRange(file.FileBytes, 4_000_000, 7_200_000);
+        Assert.Empty(file.Verify().Faults);
+    }
+
     [Theory]
     [InlineData(1024)]
     [InlineData(16384)]

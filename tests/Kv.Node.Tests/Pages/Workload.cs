@@ -26,7 +26,7 @@ internal sealed class Workload(Random random)
                     PutAnywhere(bucket, model);
                     break;
                 case 2:
-                    Put(bucket, model, RandomKey(), Bytes(random.Next(3000, 30_000)));
+                    Put(bucket, model, RandomKey(), Bytes(random.Next(3000, 80_000)));
                     break;
                 case 3:
                     DeleteSome(bucket, model);
