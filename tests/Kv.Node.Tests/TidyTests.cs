@@ -51,6 +51,7 @@ public sealed partial class TidyTests
     [
         ("tests/Kv.Node.Tests/TidyTests.cs", "", "names what it bans"),
         ("node/Kv.Storage/LargeFileDeleter.cs", "Thread.Sleep(", "nothing is waited for: others are to have the disk"),
+        ("node/Kv.Server/Boot/OpenedMember.cs", "Thread.Sleep(", "a compaction pauses so that writes get the lock"),
         ("tests/Kv.Interop.Tests/Chaos/FaultProxy.cs", "Task.Delay(", "a link that is cut lasts until the proxy stops"),
         ("tests/Kv.Interop.Tests/Chaos/Pump.cs", "Task.Delay(", "how slow a link is is its fault"),
         ("tests/Kv.Interop.Tests/Chaos/Flow.cs", "Task.Delay(", "how slow a link is is its fault"),

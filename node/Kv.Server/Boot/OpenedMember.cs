@@ -121,7 +121,7 @@ internal sealed class OpenedMember : IDisposable
             Observer = new CompactionObserver(
                 observation.Metrics.Mvcc.Compaction, backend, TimeProvider.System, observation.Log),
         };
-        var paced = new PacedLane(lanes.Compaction, TimeProvider.System, Thread.Sleep);
+        var paced = new PacedLane(lanes.Compaction, TimeProvider.System, pause => Thread.Sleep(pause));
         var kv = MvccStore.Open(backend, leases, paced, compactions);
         kv.AnswerBytesMax = MemoryLimits.AnswerBytesMax;
         Logging.Log.RestoredStore(observation.Log, kv.CurrentRevision, TimeProvider.System.GetElapsedTime(start));
