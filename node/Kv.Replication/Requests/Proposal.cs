@@ -52,7 +52,6 @@ public sealed class Proposal : IValueTaskSource<KvError>
         Entry = entry;
         Trace = trace;
         OnlyInTerm = onlyInTerm;
-        Reply.Clear();
         MayBePooled = true;
         AppliedAt = 0;
         _outcome.Reset();

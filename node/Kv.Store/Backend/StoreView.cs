@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Kv.Storage;
 using Kv.Storage.Pages;
 
@@ -49,6 +50,7 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
         return Damage(key[..length], finding);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> Read(ValueSlice slice) =>
         slice.IsInPages ? slice.Mapped : batches[slice.Batch].Arena.Span(slice.Place);
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using Kv.Storage;
 using Kv.Wire;
 
@@ -125,6 +126,7 @@ public sealed class RangeReply : IDisposable
     /// <summary>Memory for KeyValues that are built for this response.</summary>
     internal PendingArena OwnArena => _own ??= new PendingArena();
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal ReadOnlySpan<byte> Read(ValueSlice slice) =>
         slice.Batch == ValueSlice.OwnBatch && !slice.IsInPages ? _own!.Span(slice.Place) : _view!.Read(slice);
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 
 namespace Kv.Store;
 
@@ -17,6 +18,7 @@ internal sealed class SliceList
 
     public ref readonly ValueSlice this[int index] => ref At(index);
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Add(in ValueSlice slice)
     {
         int beyond = Count - FirstCapacity;
@@ -37,6 +39,7 @@ internal sealed class SliceList
         Count = 0;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ref ValueSlice At(int index)
     {
         if (index < FirstCapacity)
