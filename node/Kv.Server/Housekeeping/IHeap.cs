@@ -18,7 +18,9 @@ internal interface IHeap
     /// <summary>Collects all garbage. This pauses the process.</summary>
     void Collect();
 
-    /// <summary>Also moves the objects together and returns all free memory. This pauses the process for longer.
-    /// </summary>
+    /// <summary>Starts collecting all garbage, while the process keeps running.</summary>
+    void CollectInBackground();
+
+    /// <summary>Collects, moves the objects together and returns all free memory. This has the longest pause.</summary>
     void Trim();
 }

@@ -15,6 +15,7 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
 
     // Forced collections take at most a twentieth of the time.
     private const int CollectionSpacing = 20;
+    private const int SweepPart = 4;
 
     // The member is quiet if it allocates less than this between two reviews.
     private const long QuietBytesMax = 8 << 20;
@@ -25,11 +26,14 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(30);
 
     private readonly long _start = time.GetTimestamp();
     private TimeSpan _nextCollection;
     private TimeSpan _nextReview = ReviewInterval;
+    private TimeSpan _nextSweep = SweepInterval;
     private long _allocated;
+    private long _allocatedAtSweep;
     private long _committedAfterTrim;
     private long _rejected;
 
@@ -54,6 +58,8 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     {
         if (Now >= _nextCollection && (budget.IsMemoryFull || heap.UsedBytes > heap.LimitBytes * CollectShare))
             CheckFullness();
+        if (Now >= _nextSweep)
+            Sweep();
         if (Now < _nextReview)
             return;
         _nextReview = Now + ReviewInterval;
@@ -73,6 +79,17 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         else if (!isFull && budget.IsMemoryFull)
             MemoryLog.Available(log, heap.LimitBytes, used);
         budget.IsMemoryFull = isFull;
+    }
+
+    // Under a light load, the runtime lets old garbage pile up for many minutes. The cost of a collection grows with
+    // the heap, so a large heap waits for more allocations.
+    private void Sweep()
+    {
+        _nextSweep = Now + SweepInterval;
+        if (heap.AllocatedBytes - _allocatedAtSweep < heap.UsedBytes / SweepPart)
+            return;
+        _allocatedAtSweep = heap.AllocatedBytes;
+        heap.CollectInBackground();
     }
 
     private void ReportRejections()

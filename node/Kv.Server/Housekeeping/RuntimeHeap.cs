@@ -1,3 +1,5 @@
+using System.Runtime;
+
 namespace Kv.Server.Housekeeping;
 
 /// <summary>The heap of this process.</summary>
@@ -11,7 +13,21 @@ internal sealed class RuntimeHeap : IHeap
 
     public long AllocatedBytes => GC.GetTotalAllocatedBytes();
 
+    /// <summary>Prepares for serving, after the key index is loaded. The next collections would take 100 ms each: two
+    /// move a large index to the old generation, and the third finds that it refers to nothing young.</summary>
+    public static void Settle()
+    {
+        const long LargeBytes = 32 << 20;
+        for (int round = 0; round < 3 && GC.GetTotalMemory(forceFullCollection: false) > LargeBytes; round++)
+            GC.Collect(generation: 1);
+
+        // From now on, a full collection blocks only if memory is short.
+        GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
+    }
+
     public void Collect() => GC.Collect();
+
+    public void CollectInBackground() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
 
     public void Trim() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
 }

@@ -96,6 +96,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             found is null ? await ClusterJoin.DiscoverAsync(configuration, peers, _stop.Token) : null;
         using var member = OpenedMember.Open(disk, configuration, found, joined, tokens, lanes, observation);
         DataMarker.Leave(configuration.Storage.DataMarker);
+        RuntimeHeap.Settle();
         Log.StartingMember(log, MemberIds.ToText(member.MemberId), MemberIds.ToText(member.ClusterId));
 
         var guard = new VersionGuard(configuration.Member.AnnouncedVersion, member.Store.Members, log);

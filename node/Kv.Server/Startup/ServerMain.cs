@@ -1,5 +1,4 @@
 using System.Collections;
-using System.Runtime;
 using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
@@ -58,8 +57,6 @@ internal static class ServerMain
 
     private static async Task<int> RunAsync(NodeConfiguration configuration, ILogger log, NodeLog lines)
     {
-        // Full collections then block only if memory is short.
-        GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
         try
         {
             using var node = new Node(configuration, log, Exit);

@@ -59,6 +59,17 @@ public sealed class MemoryMonitorTests
         Assert.Equal(trims, _heap.Trims);
     }
 
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(Megabyte / 20, 2)]
+    [InlineData(Megabyte, 4)]
+    public void Old_garbage_is_collected_as_often_as_allocations_justify(long allocatedPerCheck, int collections)
+    {
+        _heap.LiveBytes = 100 * Megabyte;
+        Pass(seconds: 120, allocatedPerCheck);
+        Assert.Equal(collections, _heap.BackgroundCollections);
+    }
+
     private void Pass(int seconds, long allocatedPerCheck = 0)
     {
         for (int check = 0; check < seconds * 10; check++)
@@ -66,38 +77,6 @@ public sealed class MemoryMonitorTests
             _time.Advance(TimeSpan.FromMilliseconds(100));
             _heap.AllocatedBytes += allocatedPerCheck;
             _monitor.Check();
-        }
-    }
-
-    private sealed class ModelHeap(ManualTime time) : IHeap
-    {
-        public long LiveBytes { get; set; }
-
-        public long GarbageBytes { get; set; }
-
-        public int Collections { get; private set; }
-
-        public int Trims { get; private set; }
-
-        public long LimitBytes => 1000 * Megabyte;
-
-        public long UsedBytes => LiveBytes + GarbageBytes;
-
-        public long CommittedBytes => UsedBytes;
-
-        public long AllocatedBytes { get; set; }
-
-        public void Collect()
-        {
-            time.Advance(TimeSpan.FromMilliseconds(100));
-            GarbageBytes = 0;
-            Collections++;
-        }
-
-        public void Trim()
-        {
-            GarbageBytes = 0;
-            Trims++;
         }
     }
 }

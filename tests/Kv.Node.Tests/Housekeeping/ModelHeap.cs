@@ -1,0 +1,40 @@
+using Kv.Server.Housekeeping;
+using Kv.Testing;
+
+namespace Kv.Node.Tests.Housekeeping;
+
+internal sealed class ModelHeap(ManualTime time) : IHeap
+{
+    public long LiveBytes { get; set; }
+
+    public long GarbageBytes { get; set; }
+
+    public int Collections { get; private set; }
+
+    public int BackgroundCollections { get; private set; }
+
+    public int Trims { get; private set; }
+
+    public long LimitBytes => 1_000_000_000;
+
+    public long UsedBytes => LiveBytes + GarbageBytes;
+
+    public long CommittedBytes => UsedBytes;
+
+    public long AllocatedBytes { get; set; }
+
+    public void Collect()
+    {
+        time.Advance(TimeSpan.FromMilliseconds(100));
+        GarbageBytes = 0;
+        Collections++;
+    }
+
+    public void CollectInBackground() => BackgroundCollections++;
+
+    public void Trim()
+    {
+        GarbageBytes = 0;
+        Trims++;
+    }
+}
