@@ -41,9 +41,11 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
     {
         if (!_isMemoryFull)
             return true;
-        Interlocked.Increment(ref _refused[(int)CallLimit.Bytes]);
+        CountRefusal(CallLimit.Bytes);
         return false;
     }
+
+    public void CountRefusal(CallLimit limit) => Interlocked.Increment(ref _refused[(int)limit]);
 
     /// <summary>Calls refused so far because of this limit.</summary>
     public long Refused(CallLimit limit) => Interlocked.Read(ref _refused[(int)limit]);
@@ -53,7 +55,7 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
         if (Interlocked.Increment(ref _cells.Calls) <= limits.CallsMax)
             return true;
         Leave();
-        Interlocked.Increment(ref _refused[(int)CallLimit.Calls]);
+        CountRefusal(CallLimit.Calls);
         return false;
     }
 
@@ -70,7 +72,7 @@ public sealed class CallBudget(CallLimits limits, Status refusal)
         if (fits && fitsConnection)
             return true;
         ReleaseBytes(bytes, connection);
-        Interlocked.Increment(ref _refused[(int)(fits ? CallLimit.ConnectionBytes : CallLimit.Bytes)]);
+        CountRefusal(fits ? CallLimit.ConnectionBytes : CallLimit.Bytes);
         return false;
     }
 

@@ -1,9 +1,11 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Replication;
 using Kv.Server.Consensus;
+using Kv.Server.Housekeeping;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
 using Kv.Server.Tokens;
@@ -16,7 +18,14 @@ namespace Kv.Server.Calls;
 /// entry. The response is copied once, from the apply lane's buffer to the connection. The entry is a call's only
 /// allocation. As in etcd, validation errors are reported before authentication errors.</summary>
 internal sealed class KvWriteHandler(
-    Proposer proposer, Authorizer gate, Quota quota, KvReadHandler reads, int txnOpsMax, ProposalObserver observer)
+    Proposer proposer,
+    Authorizer gate,
+    Quota quota,
+    MvccStore store,
+    DeletionGuard deletions,
+    KvReadHandler reads,
+    int txnOpsMax,
+    ProposalObserver observer)
 {
     private readonly OutcomeHistogram _puts = observer.TimesOf(LoggedRequest.PutField);
     private readonly OutcomeHistogram _deletes = observer.TimesOf(LoggedRequest.DeleteRangeField);
@@ -46,9 +55,12 @@ internal sealed class KvWriteHandler(
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(
             LoggedRequest.DeleteRangeField, request, id, caller.UserName, caller.AuthRevision);
-        KvError error = RequestChecks.DeleteRange(entry.AsSpan(LoggedRequest.BodyRangeOf(entry)));
+        ReadOnlySpan<byte> body = entry.AsSpan(LoggedRequest.BodyRangeOf(entry));
+        KvError error = RequestChecks.DeleteRange(body);
         if (error == KvError.None)
             error = unknown;
+        if (error == KvError.None)
+            error = deletions.Check(DeletionCost.DeleteRange(store, body), store.CompactRevision);
         return error == KvError.None ? ProposeAsync(entry, _deletes, call, reply) : RefuseAsync(error);
     }
 
@@ -66,9 +78,13 @@ internal sealed class KvWriteHandler(
         if (RequestChecks.IsReadOnly(body.Span))
             return reads.TxnAsync(body, call, reply); // identifies the caller again, after the read index
         error = unknown == KvError.None ? quota.Check(QuotaCost.Txn(body.Span)) : unknown;
+        if (error == KvError.None)
+            error = deletions.Check(DeletionCost.Txn(store, body.Span), store.CompactRevision);
         return error == KvError.None ? ProposeAsync(entry, _txns, call, reply) : RefuseAsync(error);
     }
 
+    [SuppressMessage("Reliability", "CA2012:Use ValueTasks correctly",
+        Justification = "The awaiter only signals completion. The resumed handler reads the result from the proposal.")]
     private ValueTask<Status> ProposeAsync(byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply)
     {
         Proposal proposal = proposer.Rent();

@@ -15,6 +15,12 @@ internal static partial class MemoryLog
         "memory is nearly full, so writes are rejected; delete keys and compact, or raise the memory limit")]
     public static partial void NearlyFull(ILogger log, long heapLimitBytes, long heapUsedBytes);
 
+    [LoggerMessage(
+        LogLevel.Warning,
+        "rejected a deletion for lack of memory; delete fewer keys at a time and compact, or raise the memory limit")]
+    public static partial void RejectedDeletion(
+        ILogger log, long keys, long neededBytes, long heapLimitBytes, long heapUsedBytes);
+
     [LoggerMessage(LogLevel.Information, "memory is available again, so writes are accepted")]
     public static partial void Available(ILogger log, long heapLimitBytes, long heapUsedBytes);
 

@@ -168,8 +168,9 @@ internal sealed class NodeServices
             Learner,
             new ReadObserver(_observation.Metrics, _configuration.Timing.SlowApply, _observation.Log),
             _configuration.Limits.RequestBytesMax);
-        var writes = new KvWriteHandler(
-            _proposer, _gate, Quota, reads, _configuration.Limits.TxnOperationsMax, _proposals);
+        var guard = new DeletionGuard(new RuntimeHeap(), Budget, TimeProvider.System, _observation.Log);
+        int txnOpsMax = _configuration.Limits.TxnOperationsMax;
+        var writes = new KvWriteHandler(_proposer, _gate, Quota, _member.Store.Kv, guard, reads, txnOpsMax, _proposals);
         server.AddUnary("/etcdserverpb.KV/Range", reads.RangeAsync);
         server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         server.AddUnary("/etcdserverpb.KV/DeleteRange", writes.DeleteRangeAsync);

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Kv.Store;
 
 /// <summary>Maps keys to their revisions. It is a B+tree whose leaves hold prefix-compressed keys and each key's latest
@@ -29,6 +31,7 @@ internal sealed class KeyIndex
     }
 
     /// <summary>The state of a key as of a revision; false if it did not exist then.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool IsVisible(in KeySlot slot, long atRevision, out KeyState state)
     {
         if (slot.Main > atRevision && slot.Past != KeySlot.NoPast)
@@ -142,6 +145,21 @@ internal sealed class KeyIndex
         }
 
         return counted;
+    }
+
+    /// <summary>Counts the live keys of the scan's next leaf, and finds their average length.</summary>
+    public int CountLeaf(ref IndexScan scan, out int keyBytes)
+    {
+        (int count, int bytes) = (0, 0);
+        MoveNext(ref scan, out IndexLeaf leaf, out int from, out int to);
+        for (int position = from; position < to; position++)
+        {
+            if (leaf.Slots[position].IsLive)
+                (count, bytes) = (count + 1, bytes + leaf.Keys.LengthOf(position));
+        }
+
+        keyBytes = bytes / Math.Max(count, 1);
+        return count;
     }
 
     /// <summary>Continues compacting at <paramref name="revision"/>. For each key it keeps the latest revision at or

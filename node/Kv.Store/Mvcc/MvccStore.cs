@@ -78,6 +78,32 @@ public sealed class MvccStore : IHistory
         }
     }
 
+    /// <summary>Counts the live keys in a range, and estimates their length from the first leaf. Thread-safe.
+    /// </summary>
+    public (long Count, int KeyBytes) MeasureKeys(KeyRange range)
+    {
+        const int StepSlots = 512;
+        if (range.IsSingle)
+            return (1, range.Key.Length);
+
+        (long count, int keyBytes) = (0, 0);
+        var scan = new IndexScan(range);
+        while (!scan.IsDone)
+        {
+            int budget = StepSlots;
+            lock (_space.Gate)
+            {
+                if (count == 0)
+                    count = _space.Index.CountLeaf(ref scan, out keyBytes);
+                else
+                    count += _space.Index.Count(ref scan, long.MaxValue, ref budget);
+            }
+        }
+
+        scan.Dispose();
+        return (count, keyBytes);
+    }
+
     /// <summary>Loads the keys from the backend and resumes any unfinished compaction. Leases must be loaded first,
     /// because this attaches keys to them.</summary>
     public static MvccStore Open(

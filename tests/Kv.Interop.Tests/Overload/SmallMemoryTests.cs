@@ -52,6 +52,33 @@ public sealed class SmallMemoryTests
         Assert.True(await node.WaitForOutputAsync("memory is available again", Patience));
     }
 
+    [Fact]
+    public async Task A_deletion_that_would_exhaust_the_heap_is_rejected_and_a_smaller_one_works()
+    {
+        using var directory = new TempDirectory();
+        await using NodeProcess node = await StartAsync(directory, heapBytes: 128 << 20);
+        using var channel = new ClientChannel(node.Url);
+        var kv = new KV.KVClient(channel);
+        CancellationToken cancelled = TestContext.Current.CancellationToken;
+        foreach (int[] keys in Enumerable.Range(100_000, 500_000).Chunk(128))
+        {
+            var puts = keys.Select(key => new RequestOp { RequestPut = new PutRequest { Key = Bytes($"{key}") } });
+            await kv.TxnAsync(new TxnRequest { Success = { puts } }, cancellationToken: cancelled);
+        }
+
+        var delete = new DeleteRangeRequest { Key = Bytes("1"), RangeEnd = Bytes("9") };
+        var txn = new TxnRequest { Success = { new RequestOp { RequestDeleteRange = delete } } };
+        await AssertRejectedAsync(kv.DeleteRangeAsync(delete, cancellationToken: cancelled).ResponseAsync);
+        await AssertRejectedAsync(kv.TxnAsync(txn, cancellationToken: cancelled).ResponseAsync);
+        Assert.True(await node.WaitForOutputAsync("\"keys\":500000", Patience));
+
+        delete.RangeEnd = Bytes("15");
+        Assert.Equal(50_000, (await kv.DeleteRangeAsync(delete, cancellationToken: cancelled)).Deleted);
+    }
+
+    private static async Task AssertRejectedAsync(Task call) =>
+        Assert.Equal(StatusCode.ResourceExhausted, (await Assert.ThrowsAsync<RpcException>(() => call)).StatusCode);
+
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
     private static Task<NodeProcess> StartAsync(TempDirectory directory, long heapBytes) =>

@@ -73,7 +73,8 @@ internal sealed class CallServer : IAsyncDisposable
             _learner,
             new ReadObserver(_metrics, Eventually.Deadline, observation.Log),
             messageBytes: 1 << 20);
-        var writes = new KvWriteHandler(proposer, gate, quota, reads, txnOpsMax: 128, proposals);
+        var guard = new DeletionGuard(new RuntimeHeap(), new CallBudget(new(1, 1, 1), default), Time, observation.Log);
+        var writes = new KvWriteHandler(proposer, gate, quota, store.Kv, guard, reads, txnOpsMax: 128, proposals);
         Clock = new LeaseExpiryTracker(store.Leases, Time, new LeaseExpiryOptions());
         var leader = new LeaderForwarder(view, store.Members, peers: null!, Time, Eventually.Deadline); // unused
         var proof = new LeadershipProof(view, Time, ElectionTimeout);
