@@ -1,66 +1,92 @@
 #!/usr/bin/env bash
-# Compares two native builds of kv-node in alternating runs, each on a fresh single member. Prints the medians and
-# their ratios for start time, idle memory, and the throughput, p99 and CPU time of each load. Takes about 3 minutes.
+# Compares two native builds of kv-node: start time, idle memory, and the throughput, p99 and CPU time of each load.
+# The machine's speed drifts within seconds, so both builds run side by side and get the load in short alternating
+# turns. Prints means, their ratio, and twice its standard error. Takes about 5 minutes.
 #
 #   tests/Kv.Benchmarks/compare-builds.sh BEFORE/kv-node AFTER/kv-node [start put range serializable txn watch login]
 #
 # Pass the same binary twice to see the machine's noise. The extra scenario `status` measures a cheap typed method.
-# Settings: those of measure.sh except SIDES and KV_NODE, with smaller defaults.
+# Settings: PAIRS (3) of fresh members, TURNS (8) of each, REQUESTS (30000) per turn, and KV_BENCH and DATA of measure.sh
 set -euo pipefail
 
 [ $# -ge 2 ] || { echo "usage: compare-builds.sh BEFORE AFTER [SCENARIO...]" >&2; exit 2; }
-declare -A builds=([second]=$1 [first]=$2)
+builds=([1]=$1 [2]=$2)
 KV_NODE=$2
 shift 2
 [ $# -gt 0 ] || set -- start put range serializable txn watch login
-: "${WARMUP:=30000}" "${REQUESTS:=100000}" "${SECONDS_EACH:=3}"
+: "${PAIRS:=3}" "${TURNS:=8}" "${REQUESTS:=30000}"
 members=1
 source "$(dirname "$0")/measure.sh"
 
-api() { curl -sS -f --max-time 10 -o /dev/null "http://$(client_of 1)/v3/$1" -d "$2"; } # path, JSON
+api() { curl -sS -f --max-time 10 -o /dev/null "http://$(client_of "$leader")/v3/$1" -d "$2"; } # path, JSON
 
 # h2load sees HTTP 200 for a failed call too.
 must_not_have_failed() {
-    curl -sS -f --max-time 5 "http://$(client_of 1)/metrics" \
+    curl -sS -f --max-time 5 "http://$(client_of "$leader")/metrics" \
         | awk '/^grpc_server_handled_total/ && !/"OK"|"Watch"/ && $2 > 0 { print; bad = 1 } END { exit bad }' >&2
 }
 
-# Times restarts by the node's own log, because polling is too coarse.
+start_build() {
+    node=("${builds[leader]}")
+    initial="m$leader=http://$(peer_of "$leader")"
+    extra=(--log-level info --bcrypt-cost 4) # the lowest cost, so that hashing hides as little as possible
+    start_member ours "$leader"
+}
+
+cpu_ticks() { sed 's/.*) //' "/proc/${pids[leader]}/stat" | awk '{ print $12 + $13 }'; }
+
+send() { # method, frame, options of h2load
+    exec timeout 120 h2load "${@:3}" "--data=$data/$2.frame" -H 'content-type: application/grpc' \
+        "http://$(client_of "$leader")/etcdserverpb.$1"
+}
+
+turn() { # method, frame, connections, streams, requests
+    local before count=${5:-$REQUESTS}
+    rm -f "$data/h2.log"
+    before=$(cpu_ticks)
+    (send "$1" "$2" -c "${3:-100}" -m "${4:-10}" -n "$count" --log-file="$data/h2.log") > "$data/out"
+    note cpu_ns $((($(cpu_ticks) - before) * 10000000 / count))
+    must_have_succeeded "$count" "$data/out"
+    note per_second "$(sed -nE 's/^finished in .*, ([0-9.]+) req\/s.*/\1/p' "$data/out")"
+    note p99_us "$(p99_of "$data/h2.log")"
+}
+
+# Times a restart by the node's own log, because polling is too coarse.
 run_start() {
-    local round began ready
-    extra=(--log-level info)
-    for round in 1 2 3 4 5; do
-        stop_servers
-        began=$(date +%s%6N)
-        start_member ours 1
-        sleep 0.2
-        await_member 1
-        ready=$(sed -nE '/ready to serve client/ { s/.*"ts":"([^"]+)".*/\1/p; q }' "$data/log1")
-        note ready_us $(($(date -d "${ready:?}" +%s%6N) - began))
-        note idle_rss_kib $(($(memory VmRSS) / 1024))
-        note idle_anonymous_kib $(($(memory RssAnon) / 1024))
-        api maintenance/status '{}'
-        note rss_after_status_kib $(($(memory VmRSS) / 1024))
-    done
+    local began ready
+    stop_member "$leader" TERM
+    began=$(date +%s%6N)
+    start_build
+    sleep 0.2
+    await_member "$leader"
+    ready=$(sed -nE '/ready to serve client/ { s/.*"ts":"([^"]+)".*/\1/p; q }' "$data/log$leader")
+    note ready_us $(($(date -d "${ready:?}" +%s%6N) - began))
+    note idle_rss_kib $(($(memory VmRSS) / 1024))
+    note idle_anonymous_kib $(($(memory RssAnon) / 1024))
+    api maintenance/status '{}'
+    note rss_after_status_kib $(($(memory VmRSS) / 1024))
 }
 
-run_txn() { h2load_run /etcdserverpb.KV/Txn "$data/txn.frame"; must_have_written; }
+run_put() { turn KV/Put put; }
+run_range() { turn KV/Range range; }
+run_serializable() { turn KV/Range serializable; }
+run_txn() { turn KV/Txn txn; }
+run_status() { turn Maintenance/Status empty; }
+run_login() { turn Auth/Authenticate login 4 1 200; }
 
-run_status() { h2load_run /etcdserverpb.Maintenance/Status "$data/empty.frame"; }
-
-# Counts events, not requests.
+# Measures puts of which each goes to 100 watchers. The watchers end with their member.
 run_watch() {
-    kv_bench watch --watchers 100 --connections 10 --clients 4 --duration "$SECONDS_EACH" --keys 10000
-    note per_second "$(told items_per_second)"
-    note p99_us "$(told p99_us)"
-    note cpu_us "$(awk -v s="$(told cpu_seconds)" -v n="$(told requests)" 'BEGIN { print s * 1e6 / n }')"
+    turn KV/Put put 4 1 1000
+    [ "$(metric "$leader" etcd_debugging_mvcc_watcher_total)" = 100 ]
+    [ "$(metric "$leader" etcd_debugging_mvcc_slow_watcher_total)" = 0 ]
 }
 
-run_login() {
+set_up_watch() { send Watch/Watch watch -c 10 -m 10 -n 100 > /dev/null & }
+
+set_up_login() {
     api auth/user/add '{"name":"root","password":"secret"}'
     api auth/user/grant '{"user":"root","role":"root"}'
     api auth/enable '{}'
-    h2load_measure /etcdserverpb.Auth/Authenticate "$data/login.frame" 4 1 50 800
 }
 
 prepare
@@ -68,23 +94,37 @@ printf '\0\0\0\0\0' > "$data/empty.frame"
 printf '\0\0\0\0\016\012\004root\022\006secret' > "$data/login.frame"
 # If key "a" does not exist, put "b" = "v".
 printf '\0\0\0\0\021\012\005\032\001a\040\0\022\010\022\006\012\001b\022\001v' > "$data/txn.frame"
+# Watch all keys.
+printf '\0\0\0\0\010\012\006\012\001\0\022\001\0' > "$data/watch.frame"
 for scenario in "$@"; do
-    for pair in $(seq 1 "$PAIRS"); do
-        if [ $((pair % 2)) = 1 ]; then turns="first second"; else turns="second first"; fi
-        for column in $turns; do
-            rm -rf "$data/m1"
-            node=("${builds[$column]}")
-            extra=(--bcrypt-cost 4) # the lowest cost, so that hashing hides as little as possible
-            start_servers ours
-            "run_$scenario"
-            must_not_have_failed
-            stop_servers
+    for pair in $(seq "$PAIRS"); do
+        rm -rf "$data"/m[12]
+        for leader in 1 2; do
+            start_build
+            await_member "$leader"
+            (send KV/Put put -n 1) > /dev/null
+            ! declare -F "set_up_$scenario" > /dev/null || "set_up_$scenario"
+            column=warmup "run_$scenario"
         done
+        for round in $(seq "$TURNS"); do
+            for leader in $((1 + round % 2)) $((2 - round % 2)); do column=$leader "run_$scenario"; done
+        done
+        for leader in 1 2; do must_not_have_failed; done
+        stop_servers
     done
     echo "$scenario done after $SECONDS s" >&2
 done
 
-# The table shows whole numbers, and a request takes only a few microseconds.
-awk '$3 == "cpu_us" { $3 = "cpu_ns"; $4 *= 1000 } { print }' "$results" > "$data/scaled"
-results=$data/scaled
-print_table after before
+echo "| scenario | metric | after | before | after / before |"
+echo "|---|---|---|---|---|"
+awk '{ row = $1 " | " $3; rows[row]; value[row, $2, ++count[row, $2]] = $4; sum[row, $2] += $4 }
+    END {
+        for (row in rows) {
+            n = count[row, 1]
+            ratio = sum[row, 2] / sum[row, 1]
+            squares = 0
+            for (i = 1; i <= n; i++) squares += (value[row, 2, i] - ratio * value[row, 1, i]) ^ 2
+            printf "| %s | %.0f | %.0f | %.2f ± %.2f |\n",
+                row, sum[row, 2] / n, sum[row, 1] / n, ratio, 2 * sqrt(squares) / sum[row, 1]
+        }
+    }' "$results" | sort
