@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.IO.Pipelines;
 using Grpc.Core;
 using Kv.Grpc.Wire;
 using Microsoft.AspNetCore.Http;
@@ -184,6 +185,29 @@ public sealed class GrpcCall : ServerCallContext
             return null;
         WaitedFor = what;
         return _resume ??= Resume;
+    }
+
+    /// <summary>Starts a response of a streaming method, bypassing Grpc.AspNetCore. Write exactly this many bytes, then
+    /// await <see cref="SendAsync"/>.</summary>
+    public MessageWriter BeginMessage(int bytes)
+    {
+        Reply.DeclareLength(bytes);
+        return Reply;
+    }
+
+    /// <summary>Sends the message, and waits until the client can accept more or the call is cancelled.</summary>
+    public ValueTask<FlushResult> SendAsync()
+    {
+        FinishReply();
+        return FlushAsync(CancellationToken);
+    }
+
+    internal async ValueTask<FlushResult> FlushAsync(CancellationToken cancelled)
+    {
+        FlushResult flushed = await Transport.ResponseBody.Writer.FlushAsync(cancelled);
+        return flushed.IsCompleted
+            ? throw new OperationCanceledException("The client disconnected.", CancellationToken)
+            : flushed;
     }
 
     internal void CountReceived(long bytes)

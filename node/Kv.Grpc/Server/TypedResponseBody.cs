@@ -42,17 +42,13 @@ internal sealed class TypedResponseBody(GrpcCall call) : PipeWriter
             call.FinishReply();
     }
 
-    public override async ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
+    public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
         Invariant.Require(_remainingBytes == 0);
 
-        // A client that does not read its responses must not hold a call beyond its deadline or cancellation.
-        if (!cancellationToken.CanBeCanceled && (call.HasDeadline || call.Entry!.IsStreaming))
-            cancellationToken = call.CancellationToken;
-        FlushResult flushed = await call.Transport.ResponseBody.Writer.FlushAsync(cancellationToken);
-        return flushed.IsCompleted
-            ? throw new OperationCanceledException("The client disconnected.", call.CancellationToken)
-            : flushed;
+        // A client that does not read its responses must not hold a call beyond its deadline.
+        return call.FlushAsync(
+            !cancellationToken.CanBeCanceled && call.HasDeadline ? call.CancellationToken : cancellationToken);
     }
 
     public override void CancelPendingFlush() => throw new NotSupportedException();

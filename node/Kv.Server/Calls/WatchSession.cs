@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Grpc;
 using Kv.Server.Observers;
 using Kv.Server.Tokens;
 using Kv.Store;
@@ -15,7 +16,7 @@ internal sealed class WatchSession
 {
     private readonly Authorizer _gate;
     private readonly WatchObserver _observer;
-    private readonly ServerCallContext _context;
+    private readonly GrpcCall _context;
     private readonly WatchStream _stream;
 
     // Wake-up signals that hold at most one item: _ready when there may be responses to send, _room when requests may
@@ -24,7 +25,7 @@ internal sealed class WatchSession
     private readonly Channel<bool> _room = CreateSignal();
     private int _isHeldBack;
 
-    public WatchSession(WatchHub hub, Authorizer gate, WatchObserver observer, ServerCallContext context)
+    public WatchSession(WatchHub hub, Authorizer gate, WatchObserver observer, GrpcCall context)
     {
         _gate = gate;
         _observer = observer;
@@ -33,7 +34,7 @@ internal sealed class WatchSession
     }
 
     /// <summary>Runs until the client cancels the call or sends a malformed request.</summary>
-    public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchOutput> responses)
+    public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken);
         Task listening = ListenAsync(requests, ended.Token);
@@ -46,7 +47,7 @@ internal sealed class WatchSession
             TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
 
-        // One registration is cheaper than one per response. A blocked write ends with the call anyway.
+        // One registration is cheaper than one per wait.
         using CancellationTokenRegistration waking = ended.Token.Register(() => _ready.Writer.TryWrite(true));
         try
         {
@@ -56,7 +57,8 @@ internal sealed class WatchSession
                 while (_stream.TryRead(out WatchOutput? output))
                 {
                     ResumeReading();
-                    await responses.WriteAsync(output, CancellationToken.None);
+                    output.WriteTo(_context.BeginMessage(output.EncodedBytes));
+                    await _context.SendAsync();
                     begunAt = _observer.OnSent(output, begunAt);
                 }
 
