@@ -59,6 +59,7 @@ internal static class OperatorHost
             .AddSingleton(services => services.Get<ILoggerFactory>().CreateLogger("Kv.Operator"))
             .AddKubernetes(options)
             .AddReconcilers(options)
+            .AddHostedService<HeapTrimmer>()
             .AddSingleton<OperatorService>()
             .AddHostedService(services => services.Get<OperatorService>());
         return builder.Build();

@@ -1,0 +1,17 @@
+using Microsoft.Extensions.Hosting;
+
+namespace Kv.Operator.Hosting;
+
+/// <summary>Returns the memory that a burst of reconciles has left. The runtime would keep it for the next burst, which
+/// may be days away.</summary>
+internal sealed class HeapTrimmer(TimeProvider time) : BackgroundService
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        using var timer = new PeriodicTimer(Interval, time);
+        while (await timer.WaitForNextTickAsync(stoppingToken))
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+    }
+}
