@@ -138,6 +138,8 @@ public sealed class KubectlTests(ApiServerFixture fixture) : IClassFixture<ApiSe
     {
         await StartAsync();
 
+        // A real API server publishes the schema some time after it starts serving the resource.
+        await Eventually.IsAsync(async () => (await Kubectl.TryAsync(["explain", "widget.spec"])).Code == 0);
         string fields = await Kubectl.RunAsync("explain", "widget.spec");
         string resources = await Kubectl.RunAsync("api-resources", "--api-group=example.test");
 
