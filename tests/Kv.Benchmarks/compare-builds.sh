@@ -74,7 +74,7 @@ run_txn() { turn KV/Txn txn; }
 run_status() { turn Maintenance/Status empty; }
 run_login() { turn Auth/Authenticate login 4 1 200; }
 
-# Measures puts of which each goes to 100 watchers. The watchers end with their member.
+# Measures puts while 100 watchers receive every event. The watchers exit when their member stops.
 run_watch() {
     turn KV/Put put 4 1 1000
     [ "$(metric "$leader" etcd_debugging_mvcc_watcher_total)" = 100 ]
