@@ -13,7 +13,9 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
     private readonly Queue<string> _lines = new();
     private Process? _process;
 
-    public static string Program => Path.Combine(AppContext.BaseDirectory, "kv-operator");
+    /// <summary>The operator of this build, or the one that <c>KV_OPERATOR</c> names.</summary>
+    public static string Program =>
+        Environment.GetEnvironmentVariable("KV_OPERATOR") ?? Path.Combine(AppContext.BaseDirectory, "kv-operator");
 
     /// <summary>The last lines of output.</summary>
     public string Output
