@@ -20,7 +20,7 @@ public sealed class NodeCommands
     private const int ExitBadArguments = 128;
 
     private static readonly TimeSpan LockRetryDelay = TimeSpan.FromMilliseconds(50);
-    private static readonly string[] Names = ["snapshot", "hashkv", "defrag", "check", "copy", "migrate"];
+    private static readonly string[] Names = ["snapshot", "hashkv", "defrag", "check", "copy", "data", "migrate"];
 
     private static readonly Dictionary<string, OutputFormat> Formats = new(StringComparer.Ordinal)
     {
@@ -64,7 +64,8 @@ public sealed class NodeCommands
     {
         var root = new RootCommand("Manages snapshots and the data files of a stopped node.")
         {
-            Snapshot(), HashKv(), Defrag(), Check(), Copy(), Migrate(), Version(), CompletionScript(),
+            Snapshot(), HashKv(), Defrag(), Check(), Copy(), new DataCommands(_disk, _output, _error, Do).Build(),
+            Migrate(), Version(), CompletionScript(),
         };
         root.Options.Add(_format);
         root.Options.Add(_timeout);

@@ -1,0 +1,84 @@
+using System.CommandLine;
+using Kv.Replication;
+using Kv.Storage;
+using Kv.Store;
+using Kv.Tools.DataFiles;
+using Kv.Tools.Restore;
+
+namespace Kv.Tools.Commands;
+
+/// <summary>The <c>data</c> commands, which turn a copied data directory into a cluster of its own. The containers that
+/// prepare a pod's volume run them.</summary>
+/// <param name="guard">Runs an action and converts its exceptions to an exit code.</param>
+internal sealed class DataCommands(IDisk disk, TextWriter output, TextWriter error, Func<Action, int> guard)
+{
+    private readonly Option<string> _data = Required("--data-dir", "the node's data directory");
+
+    private readonly Option<string?> _wal = new("--wal-dir")
+    {
+        Description = "WAL directory, if it is outside the data directory",
+    };
+
+    public Command Build() => new("data", "Manages copies of a data directory") { Inspect(), Detach() };
+
+    private Command Inspect()
+    {
+        var result = new Option<string?>("--result-file") { Description = "file that also receives the result" };
+        var command = new Command("inspect", "Prints the IDs, last entry and membership of a stopped node as JSON")
+        {
+            _data, _wal, result,
+        };
+        command.SetAction(parsed => guard(() =>
+        {
+            string report = DirectoryReport.Read(disk, FilesOf(parsed));
+            output.Write(report);
+            if (parsed.GetValue(result) is { Length: > 0 } path)
+                File.WriteAllText(path, report);
+        }));
+        return command;
+    }
+
+    private Command Detach()
+    {
+        Option<string> name = Required("--name", "name of the new cluster's member");
+        Option<string> urls = Required(
+            "--initial-advertise-peer-urls", "comma-separated URLs at which other members reach this member");
+        Option<string> token = Required(
+            "--initial-cluster-token", "token that distinguishes the new cluster from the original");
+        var command = new Command("detach", "Turns a copy of a data directory into a new cluster of one member")
+        {
+            _data, _wal, name, urls, token,
+        };
+        command.SetAction(parsed => guard(() => Detach(
+            FilesOf(parsed),
+            MemberOf(parsed.GetRequiredValue(name), parsed.GetRequiredValue(urls), parsed.GetRequiredValue(token)))));
+        return command;
+    }
+
+    private void Detach(MemberFiles files, ClusterMember self)
+    {
+        // The database file's lock is released between the steps, so a second detach needs a lock of its own.
+        using IFile? directory = disk.DirectoryExists(files.Root) ? disk.Open(files.Root, FileAccessMode.Read) : null;
+        if (directory?.TryLock() == false)
+            throw new CommandFailedException($"{files.Root} is in use by another process");
+
+        var detach = new DirectoryDetach(disk, files, self);
+        string cluster = MemberIds.ToText(detach.ClusterId);
+        error.WriteLine(detach.Run()
+            ? $"detached {files.Root}: it is now member {MemberIds.ToText(self.Id)} of cluster {cluster}"
+            : $"{files.Root} already belongs to cluster {cluster}: nothing to detach");
+    }
+
+    private MemberFiles FilesOf(ParseResult parsed) => parsed.GetRequiredValue(_data) is { Length: > 0 } directory
+        ? new MemberFiles(directory, parsed.GetValue(_wal) ?? "")
+        : throw new CommandFailedException("--data-dir must not be empty");
+
+    private static ClusterMember MemberOf(string name, string urls, string token)
+    {
+        string members = string.Join(',', urls.Split(',').Select(url => $"{name}={url}"));
+        return MemberIdentity.ToMembers(RestoreOptions.ReadMembers(members, name, urls), token)[0];
+    }
+
+    private static Option<string> Required(string name, string description) =>
+        new(name) { Description = description, Required = true };
+}

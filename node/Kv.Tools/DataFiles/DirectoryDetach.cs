@@ -1,0 +1,206 @@
+using Etcdserverpb;
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Storage;
+using Kv.Storage.Log;
+using Kv.Storage.Pages;
+using Kv.Storage.Snap;
+using Kv.Store;
+using Kv.Store.Leases;
+
+namespace Kv.Tools.DataFiles;
+
+/// <summary>Turns a copy of a member's directory into the only member of a new cluster. It applies the whole WAL to the
+/// database file in place, and then replaces the membership and the WAL. Entries beyond the commit index are applied
+/// too, because the leader may have acknowledged them.
+/// <para>After an interruption, the next run continues; see <see cref="DetachFiles"/>.</para></summary>
+internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMember self)
+{
+    private const long BatchBytes = 2 << 20;
+
+    private static readonly string[] LogSuffixes = [".wal", ".tmp", ".broken"];
+
+    private readonly DetachFiles _steps = new(disk, files);
+
+    public ulong ClusterId { get; } = MemberIds.OfCluster([self.Id]);
+
+    /// <summary>Tests use smaller files.</summary>
+    public LogOptions Log { get; init; } = new();
+
+    public PageFileOptions Pages { get; init; } = new();
+
+    /// <returns>False if the directory already belongs to the new cluster.</returns>
+    /// <exception cref="CommandFailedException">The directory is empty, or holds keys of etcd's API v2.</exception>
+    /// <exception cref="CorruptDataException">The files are damaged.</exception>
+    /// <exception cref="IOException">The directory is in use, or the disk failed.</exception>
+    public bool Run()
+    {
+        _steps.LockDatabase()?.Dispose();
+        bool isResumed = _steps.IsNextLogComplete;
+        if (isResumed)
+            _steps.Finish();
+        if (!_steps.IsReplacing)
+        {
+            if (HasNewClusterId())
+                return isResumed;
+            ApplyLog();
+        }
+
+        _steps.BeginReplacing();
+        Replace();
+        _steps.Finish();
+        return true;
+    }
+
+    private bool HasNewClusterId() => !_steps.IsApplying && LogReader.Exists(disk, files.Log)
+        && LogReader.Summarize(disk, files.Log).Metadata.ClusterId == ClusterId;
+
+    private void ApplyLog()
+    {
+        MemberData data = MemberData.Read(disk, _steps.Current)
+            ?? throw new CommandFailedException($"{files.Root} has no data to detach; check --data-dir");
+        if (data.V2Keys.First is { } key)
+        {
+            throw new CommandFailedException(
+                $"{files.Root} holds keys of etcd's API v2, including {key}, which a detach would drop. Export and "
+                + "delete them with etcd 3.5 first");
+        }
+
+        // Load the store before the WAL is moved, so that a damaged row leaves the directory as it was.
+        new SnapshotFiles(disk, files).Recover(data.Log);
+        using Backend backend = OpenDatabase();
+        StoreParts store = OpenStore(backend);
+        _steps.BeginApplying(DirectoryReport.Of(data));
+
+        LogMetadata old = data.Log.Metadata;
+        var applier = new Applier(store, old.ClusterId, old.NodeId);
+        foreach (LogEntry entry in data.Entries)
+        {
+            if (entry.Index <= backend.ConsistentIndex)
+                continue;
+
+            // Membership changes are skipped, because the membership is replaced.
+            if (entry.Type == (int)EntryType.Normal)
+                applier.Apply(entry.Index, entry.Term, entry.Data.Span, reply: null);
+            backend.SetConsistentIndex(entry.Index, entry.Term);
+        }
+
+        // Another member's corruption says nothing about this copy. An alarm without a member concerns all of them.
+        foreach (AlarmMember alarm in store.Alarms.Raised(AlarmType.Corrupt))
+        {
+            if (alarm.MemberID != old.NodeId && alarm.MemberID != 0)
+                store.Alarms.Deactivate(alarm.MemberID, alarm.Alarm);
+        }
+
+        backend.ForceCommit();
+    }
+
+    // The new history starts with a snapshot and has no earlier entries, so a member that joins gets the database file.
+    private void Replace()
+    {
+        using Backend backend = OpenDatabase();
+        ClearNextLog();
+        foreach (string name in SnapDirectory.Names(disk, files.Snapshots))
+            disk.DeleteFile(Path.Combine(files.Snapshots, name));
+
+        var members = new MembershipStore(backend);
+        members.Repair(new MemberList([self], new HashSet<ulong>(), members.Version, members.Downgrade));
+        var alarms = new AlarmStore(backend);
+        foreach (AlarmMember alarm in alarms.Raised(AlarmType.None))
+        {
+            alarms.Deactivate(alarm.MemberID, alarm.Alarm);
+            alarms.Activate(self.Id, alarm.Alarm);
+        }
+
+        ConfState conf = ConfState.Empty with { Voters = [new NodeId(self.Id)] };
+        var start = new LogSnapshot(backend.ConsistentIndex + 1, backend.Term + 1, ConfStates.ToLog(conf));
+        backend.Put(StoreBucket.Meta, ConfStates.Key, ConfStates.ToJson(conf));
+        backend.SetConsistentIndex(start.Index, start.Term);
+        backend.ForceCommit();
+        SnapDirectory.Save(
+            disk, files.Snapshots, new SnapFile(start.Index, start.Term, start.ConfState!, members.ToV2StoreJson()));
+        WriteNextLog(start);
+    }
+
+    // The directory itself stays, because it records the progress.
+    private void ClearNextLog()
+    {
+        foreach (string name in disk.List(_steps.NextLog))
+        {
+            string path = Path.Combine(_steps.NextLog, name);
+            if (!LogSuffixes.Contains(Path.GetExtension(name)))
+                continue;
+            if (disk.DirectoryExists(path))
+                disk.DeleteDirectory(path);
+            else
+                disk.DeleteFile(path);
+        }
+
+        disk.SyncDirectory(_steps.NextLog);
+    }
+
+    private void WriteNextLog(in LogSnapshot start)
+    {
+        string building = Path.Combine(_steps.NextLog, "new.tmp");
+        using (var log = LogWriter.Create(disk, building, new LogMetadata(self.Id, ClusterId), Log))
+        {
+            log.AppendSnapshot(start);
+            log.AppendState(new LogState(start.Term, Vote: 0, Commit: start.Index));
+            log.Close();
+        }
+
+        foreach (string name in disk.List(building))
+            disk.Rename(Path.Combine(building, name), Path.Combine(_steps.NextLog, name));
+        disk.SyncDirectory(building);
+        disk.DeleteDirectory(building);
+        disk.SyncDirectory(_steps.NextLog);
+    }
+
+    private Backend OpenDatabase()
+    {
+        disk.CreateDirectory(files.Snapshots);
+        var options = new BackendOptions { CommitLane = new InlineLane(), Pages = Pages, BatchBytesMax = BatchBytes };
+        return Backend.Open(disk, files.PageFile, options);
+    }
+
+    // A compaction is only recorded here. The member deletes the rows when it starts.
+    private static StoreParts OpenStore(Backend backend)
+    {
+        var leases = new LeaseStore(backend, ttlMin: 1);
+        return new StoreParts(
+            backend,
+            MvccStore.Open(backend, leases, new IdleLane()),
+            leases,
+            new AlarmStore(backend),
+            new MembershipStore(backend),
+            new AuthStore(backend),
+            new NoTokens());
+    }
+
+    private sealed class InlineLane : ILane
+    {
+        public void Post(Action work) => work();
+    }
+
+    private sealed class IdleLane : ILane
+    {
+        public void Post(Action work)
+        {
+        }
+    }
+
+    private sealed class NoTokens : ITokens
+    {
+        public void Add(string token, string userName)
+        {
+        }
+
+        public void Drop(string userName)
+        {
+        }
+
+        public void DropAll()
+        {
+        }
+    }
+}
