@@ -20,6 +20,9 @@ internal static class ServerHost
 {
     private const int TcpKeepAliveSeconds = 15; // Go's default
 
+    // How much is read from a socket ahead of processing it. Kestrel's 1 MiB adds up over many paused connections.
+    private const int ReadAheadBytes = 128 * 1024;
+
     // Effectively infinite. An infinite timeout overflows inside Kestrel, which then closes idle connections
     // immediately.
     private static readonly TimeSpan IdleMax = TimeSpan.FromDays(3650);
@@ -84,6 +87,7 @@ internal static class ServerHost
     {
         transport.UnsafePreferInlineScheduling = options.RunInlineOnIoThreads;
         transport.CreateBoundListenSocket = Listen;
+        transport.MaxReadBufferSize = ReadAheadBytes;
     }
 
     // Idle connections are never closed, so TCP keepalive has to detect dead clients. Accepted sockets inherit these

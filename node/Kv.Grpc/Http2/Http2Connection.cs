@@ -27,11 +27,16 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     // The size of one write to the socket transport. Each write costs a thread switch.
     private const int UnflushedMax = 256 * 1024;
 
+    // How long a closing connection waits for its client to read the last frames.
+    private static readonly TimeSpan Linger = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan EvictedLinger = TimeSpan.FromMilliseconds(100);
+
     private readonly ConnectionContext _connection;
     private readonly CallApplication _application;
     private readonly Action<string, Exception>? _faulted;
     private readonly Backpressure? _backpressure;
     private readonly ConnectionLoad _load = new();
+    private readonly SessionMemory _memory;
     private readonly Http2Session _session;
     private readonly ConcurrentQueue<Http2Stream> _begun = new();
     private readonly ConcurrentQueue<Http2Stream> _signalled = new();
@@ -50,8 +55,9 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     private volatile bool _isPinging;
     private volatile bool _isHeldBack;
     private volatile bool _mayReadOn;
+    private volatile bool _isCheckingStalls;
+    private volatile bool _isOver;
     private bool _hasStarted;
-    private bool _isOver;
 
     public Http2Connection(ConnectionContext connection, CallApplication application, GrpcServerOptions options)
     {
@@ -68,8 +74,13 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         Features = connection.Features;
         Features.Set(_load);
         Features.Set<IHttpConnectionFeature>(Ends(connection));
-        _session = new Http2Session(this, options);
+        Slot = Features.Get<ConnectionSlot>() ?? new ConnectionQuota().Admit(remote: null, Abort);
+        Slot.OnEvicted = Wake;
+        _memory = new SessionMemory(Slot);
+        _session = new Http2Session(this, _memory, options);
     }
+
+    public ConnectionSlot Slot { get; }
 
     public IFeatureCollection Features { get; }
 
@@ -82,6 +93,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
 
     /// <summary>When data last arrived from the client, as a value of <see cref="Environment.TickCount64"/>.</summary>
     public long LastReceivedAt { get; private set; } = Environment.TickCount64;
+
+    // Calls wait while the client is behind with reading, because each could add 64 KiB. The thread that runs the I/O
+    // loop checks this again afterwards. After the connection has closed, they run to release what they hold.
+    private bool MayRunCalls => !_memory.IsClogged || _isOver;
 
     public void Start() => Work();
 
@@ -107,6 +122,14 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     }
 
     public void Abort() => _connection.Abort();
+
+    /// <summary>Resets streams whose client has stalled. Call it <see cref="Http2Session.StallChecksPerTimeout"/> times
+    /// per timeout.</summary>
+    public void CheckStalls()
+    {
+        _isCheckingStalls = true;
+        Wake();
+    }
 
     /// <summary>Resumes reading after <see cref="Backpressure"/> has paused it for a while. This avoids a deadlock if
     /// the calls in flight are waiting for unread data.</summary>
@@ -138,8 +161,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     }
 
     /// <summary>Called when a handler completes asynchronously.</summary>
-    public void OnAnswered(Http2Stream stream, GrpcCall call, Task answering)
+    public void OnAnswered(Http2Stream stream, GrpcCall call, Task answering, int callBytes)
     {
+        if (callBytes != 0)
+            Slot.AddBytes(-callBytes);
         End(stream, call, answering);
         Wake();
     }
@@ -189,13 +214,13 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
             RunCalls();
             RunIoLoop();
         }
-        while (!_begun.IsEmpty);
+        while (!_begun.IsEmpty && MayRunCalls);
     }
 
     private void RunCalls()
     {
         bool isHelped = false;
-        while (_begun.TryDequeue(out Http2Stream? stream))
+        while (MayRunCalls && _begun.TryDequeue(out Http2Stream? stream))
         {
             if (!isHelped && !_begun.IsEmpty)
             {
@@ -227,9 +252,15 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         if (ReferenceEquals(answering, GrpcCall.Waiting))
             return;
         if (answering.IsCompleted)
+        {
             End(stream, call, answering);
-        else
-            stream.Await(call, answering);
+            return;
+        }
+
+        int callBytes = call is { Share.IsActive: true, Entry: RawUnaryEntry } ? 0 : SessionMemory.TypedCallBytes;
+        if (callBytes != 0)
+            Slot.AddBytes(callBytes);
+        stream.Await(call, answering, callBytes);
     }
 
     private void End(Http2Stream stream, GrpcCall call, Task answering)
@@ -242,6 +273,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
             call.Transport.Reset();
 
         stream.EndResponse();
+        _memory.AddTail(stream);
         Raise(stream, StreamSignals.HasEnded);
     }
 
@@ -280,6 +312,8 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
                 _session.Take(stream, stream.TakeSignals());
             if (!_isOver)
                 Speak();
+            if (!_isOver)
+                _memory.Report(_isFlushed ? 0 : UnflushedMax + (_session.QueuedFrames * SessionMemory.FrameBytes));
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException)
         {
@@ -294,6 +328,21 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
 
     private void Speak()
     {
+        if (_isCheckingStalls)
+        {
+            _isCheckingStalls = false;
+            if (!_session.TryResetStalled())
+                Slot.Evict(ConnectionLimit.Stalled);
+        }
+
+        if (Slot.IsEvicted)
+        {
+            _session.Dismiss();
+            Send();
+            Close();
+            return;
+        }
+
         if (_isLeaving)
         {
             _isLeaving = false;
@@ -396,6 +445,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         if (_session.Fault is { } fault)
             _faulted?.Invoke("HTTP/2", fault);
         _session.Dispose();
+        _memory.Close();
         _ = CloseAsync();
     }
 
@@ -403,9 +453,14 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     {
         try
         {
-            await _connection.Transport.Input.CompleteAsync();
-            await _connection.Transport.Output.CompleteAsync();
-            await _connection.DisposeAsync();
+            // Closing waits for the last flush, which never ends if the client does not read.
+            using var linger = new CancellationTokenSource(Slot.IsEvicted ? EvictedLinger : Linger);
+            using CancellationTokenRegistration aborting = linger.Token.Register(Abort);
+            await using (_connection)
+            {
+                await _connection.Transport.Input.CompleteAsync();
+                await _connection.Transport.Output.CompleteAsync();
+            }
         }
         finally
         {

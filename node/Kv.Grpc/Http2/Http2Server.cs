@@ -14,10 +14,13 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
     private readonly ConcurrentDictionary<Http2Connection, long> _connections = new();
     private readonly List<Task> _accepting = [];
     private Timer? _looking;
+    private Timer? _checkingStalls;
 
     public void Serve(MultiplexedPort port)
     {
         _looking ??= new Timer(_ => CheckIdleConnections(), null, IdleCheckInterval, IdleCheckInterval);
+        TimeSpan interval = options.ResponseStallTimeout / Http2Session.StallChecksPerTimeout;
+        _checkingStalls ??= new Timer(_ => CheckStalls(), null, interval, interval);
         _accepting.Add(AcceptAsync(port));
     }
 
@@ -36,7 +39,17 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
         await ended;
     }
 
-    public void Dispose() => _looking?.Dispose();
+    public void Dispose()
+    {
+        _looking?.Dispose();
+        _checkingStalls?.Dispose();
+    }
+
+    private void CheckStalls()
+    {
+        foreach ((Http2Connection connection, _) in _connections)
+            connection.CheckStalls();
+    }
 
     private void Abort()
     {

@@ -11,15 +11,21 @@ internal sealed unsafe class Http2Session : IDisposable
 {
     private const int HeaderCountMax = 100;
     private const int FieldOverheadBytes = 32; // RFC 9113, 6.5.2: added to the size of each header
+    private const int SmallHeadersBytes = 1024; // the connection's streams share the strings of ordinary headers
     private const int IdleStreamsMax = 2 * Backpressure.CallsFree;
 
     // A busy client may reset this many streams when its deadlines expire. That is harmless, because CallBudget bounds
     // the work that they started. nghttp2's default is 33 per second.
     private const ulong ResetsPerSecondMax = 20_000;
 
+    /// <summary>The first check can come right after the stream's last progress, so a stream is reset one check later.
+    /// </summary>
+    public const int StallChecksPerTimeout = 2;
+
     private static readonly nint Options = MakeOptions();
 
     private readonly Http2Connection _connection;
+    private readonly SessionMemory _memory;
     private readonly HeaderStringCache _texts = new();
     private readonly FieldBlock _headers = new();
     private readonly FieldBlock _trailers = new();
@@ -42,9 +48,10 @@ internal sealed unsafe class Http2Session : IDisposable
     /// <summary>Flow-control credit not yet returned to the connection's window, in bytes.</summary>
     private int _owed;
 
-    public Http2Session(Http2Connection connection, GrpcServerOptions options)
+    public Http2Session(Http2Connection connection, SessionMemory memory, GrpcServerOptions options)
     {
         _connection = connection;
+        _memory = memory;
         _self = GCHandle.Alloc(this);
         Nghttp2.Check(Nghttp2.NewServer(out _session, SessionCallbacks.Table, GCHandle.ToIntPtr(_self), Options));
         Nghttp2.Setting* settings = stackalloc Nghttp2.Setting[]
@@ -63,6 +70,9 @@ internal sealed unsafe class Http2Session : IDisposable
 
     /// <summary>Whether the session has nothing more to read or write.</summary>
     public bool IsOver => Nghttp2.WantsRead(_session) == 0 && Nghttp2.WantsWrite(_session) == 0;
+
+    /// <summary>The number of frames other than DATA that wait to be sent.</summary>
+    public long QueuedFrames => (long)Nghttp2.QueuedFrames(_session);
 
     /// <summary>The exception that a callback threw, if any. It is fatal to the connection.</summary>
     public Exception? Fault { get; private set; }
@@ -121,7 +131,11 @@ internal sealed unsafe class Http2Session : IDisposable
         bool ends = (signals & StreamSignals.HasEnded) != 0;
         stream.HasEnded |= ends;
         if (stream.Slot >= _streams.Count || !ReferenceEquals(_streams[stream.Slot], stream))
+        {
+            if (ends)
+                _memory.Release(stream);
             return; // the stream has been closed in the meantime
+        }
 
         if ((signals & StreamSignals.Resets) != 0)
         {
@@ -149,6 +163,35 @@ internal sealed unsafe class Http2Session : IDisposable
     /// <summary>Tells the client not to open more streams. Open streams are still served.</summary>
     public void GoAway() =>
         _ = Nghttp2.SubmitGoAway(_session, 0, Nghttp2.LastStreamId(_session), Nghttp2.NoError, null, 0);
+
+    /// <summary>Tells the client why its connection is about to be closed.</summary>
+    public void Dismiss()
+    {
+        ReadOnlySpan<byte> reason = "too many streams or unread responses"u8;
+        fixed (byte* text = reason)
+        {
+            _ = Nghttp2.SubmitGoAway(
+                _session, 0, Nghttp2.LastStreamId(_session), Nghttp2.EnhanceYourCalm, text, (nuint)reason.Length);
+        }
+    }
+
+    /// <summary>Resets the streams whose client has stalled. Returns false if an earlier reset could not be sent,
+    /// which means that the client does not read its socket.</summary>
+    public bool TryResetStalled()
+    {
+        foreach (Http2Stream? stream in _streams)
+        {
+            if (stream is null)
+                continue;
+            stream.StalledChecks = stream.WaitsForClient ? stream.StalledChecks + 1 : 0;
+            if (stream.StalledChecks == StallChecksPerTimeout + 1)
+                _ = Nghttp2.SubmitReset(_session, 0, stream.Id, Nghttp2.Cancel);
+            else if (stream.StalledChecks > StallChecksPerTimeout + 1)
+                return false;
+        }
+
+        return true;
+    }
 
     /// <summary>Aborts all streams and frees the session.</summary>
     public void Dispose()
@@ -202,7 +245,13 @@ internal sealed unsafe class Http2Session : IDisposable
             stream.Scheme = _texts.Next(value);
     }
 
-    public void OnData(int streamId, ReadOnlySpan<byte> bytes) => Find(streamId)?.Receive(bytes);
+    public void OnData(int streamId, ReadOnlySpan<byte> bytes)
+    {
+        if (Find(streamId) is not { } stream)
+            return;
+        stream.Receive(bytes);
+        _memory.HeldBytes += bytes.Length;
+    }
 
     /// <summary>Called when a complete frame has been received.</summary>
     public void OnFrame(int streamId, bool isHeaders, bool isLast)
@@ -222,7 +271,12 @@ internal sealed unsafe class Http2Session : IDisposable
         if (Find(streamId) is not { } stream)
             return;
         stream.Close(isGivenUp: !stream.HasEnded);
-        _owed += stream.TakeOwed();
+        int owed = TakeOwed(stream);
+        _owed += owed;
+        if (stream.HasEnded || !stream.IsBegun)
+            _memory.Release(stream);
+        else
+            _memory.Charge(stream, SessionMemory.StreamBytes + owed); // the handler still holds both
         if (ReferenceEquals(stream, _current))
             _current = null;
         Return(stream);
@@ -255,7 +309,7 @@ internal sealed unsafe class Http2Session : IDisposable
 
         _body = body.Slice(0, count);
         if (count == 0)
-            stream.Response.OnSent(body.End);
+            stream.Response.OnSent(body.End, 0);
         else
             flags |= Nghttp2.DataIsSentByUs;
         return count;
@@ -269,7 +323,9 @@ internal sealed unsafe class Http2Session : IDisposable
         _output.Write(head);
         foreach (ReadOnlyMemory<byte> segment in _body)
             _output.Write(segment.Span);
-        _streams[slot]!.Response.OnSent(_body.End);
+        Http2Stream stream = _streams[slot]!;
+        stream.StalledChecks = 0;
+        stream.Response.OnSent(_body.End, _body.Length);
         return 0;
     }
 
@@ -305,6 +361,7 @@ internal sealed unsafe class Http2Session : IDisposable
             }
 
             stream = new Http2Stream(_connection, slot);
+            _memory.HeldBytes += SessionMemory.StreamBytes;
         }
 
         stream.Begin(id);
@@ -316,13 +373,20 @@ internal sealed unsafe class Http2Session : IDisposable
     {
         _streams[stream.Slot] = null;
         if (_idle.Count < IdleStreamsMax && stream.HasEnded && stream.TryReuse())
+        {
             _idle.Push(stream);
+        }
         else
+        {
             _freeSlots.Push(stream.Slot);
+            _memory.HeldBytes -= SessionMemory.StreamBytes;
+        }
     }
 
     private void Begin(Http2Stream stream)
     {
+        if (stream.HeaderBytes > SmallHeadersBytes)
+            _memory.Charge(stream, stream.HeaderBytes * sizeof(char));
         if (stream.Method is null || stream.Target is null)
         {
             _ = Nghttp2.SubmitReset(_session, 0, stream.Id, Nghttp2.ProtocolError);
@@ -337,14 +401,22 @@ internal sealed unsafe class Http2Session : IDisposable
         else
         {
             stream.SetTarget(stream.Target);
+            stream.IsBegun = true;
             Begun.Add(stream);
         }
+    }
+
+    private int TakeOwed(Http2Stream stream)
+    {
+        int owed = stream.TakeOwed();
+        _memory.HeldBytes -= owed;
+        return owed;
     }
 
     // Returns flow-control credit for the bytes that have been read.
     private void Credit(Http2Stream stream)
     {
-        int owed = stream.TakeOwed();
+        int owed = TakeOwed(stream);
         if (stream.IsRequestWhole)
             _owed += owed;
         else if (owed > 0)

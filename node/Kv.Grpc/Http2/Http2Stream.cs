@@ -47,6 +47,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     private bool _isSeen;
     private bool _isShowing;
     private GrpcCall? _call;
+    private int _callBytes;
     private Task _answering = Task.CompletedTask;
 
     public Http2Stream(Http2Connection connection, int slot)
@@ -58,7 +59,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         Response = new ResponseBody(this, connection.ResponseOptions);
         _requestFeature = new HttpRequestFeature { Protocol = HttpProtocol.Http2, Headers = RequestHeaders };
         _answer = new Answer { Headers = ResponseHeaders };
-        _onAnswered = () => Connection.OnAnswered(this, _call!, _answering);
+        _onAnswered = () => Connection.OnAnswered(this, _call!, _answering, _callBytes);
         _onRead = () => Connection.Signal(this, StreamSignals.HasRead);
         Set<IHttpRequestFeature>(_requestFeature);
         Set<IHttpResponseFeature>(_answer);
@@ -160,12 +161,30 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     /// <summary>Whether nghttp2 waits for more of the body.</summary>
     public bool IsDeferred { get; set; }
 
+    /// <summary>Whether the stream goes to the application, which will then signal its end.</summary>
+    public bool IsBegun { get; set; }
+
     /// <summary>Whether the application is done with the stream.</summary>
     public bool HasEnded { get; set; }
+
+    /// <summary>What <see cref="SessionMemory"/> releases when the client and the handler are both done.</summary>
+    public int ChargedBytes { get; set; }
+
+    /// <summary>The bytes that were unsent when the handler returned. Set before that is signalled.</summary>
+    public long TailBytes { get; set; }
+
+    /// <summary>The number of stall checks since the client last sent or accepted a part of this stream.</summary>
+    public int StalledChecks { get; set; }
+
+    /// <summary>Whether only the client keeps this stream from closing. Streaming calls may be silent for days, so
+    /// they never count; they have no <see cref="HostContext"/>.</summary>
+    public bool WaitsForClient =>
+        HasEnded || (HostContext is { Share.IsActive: true } && (!IsRequestWhole || Response.UnsentBytes > 0));
 
     public void Begin(int id)
     {
         Id = id;
+        StalledChecks = 0;
         _requestFeature.Method = null!;
         _requestFeature.Scheme = "http";
         Target = null;
@@ -176,6 +195,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         _isSeen = false;
         IsSubmitted = false;
         IsDeferred = false;
+        IsBegun = false;
         HasEnded = false;
         _answer.StatusCode = 200;
         _answer.IsStarted = false;
@@ -196,6 +216,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     public void Receive(ReadOnlySpan<byte> bytes)
     {
         Owed += bytes.Length;
+        StalledChecks = 0;
         if (!HasEnded)
             _request.Write(bytes);
     }
@@ -300,9 +321,11 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     // The members below are used by the application.
 
     /// <summary>Notifies the connection when the handler's task completes.</summary>
-    public void Await(GrpcCall call, Task answering)
+    /// <param name="callBytes">The memory that is charged for the handler until then.</param>
+    public void Await(GrpcCall call, Task answering, int callBytes)
     {
         _call = call;
+        _callBytes = callBytes;
         _answering = answering;
         answering.GetAwaiter().UnsafeOnCompleted(_onAnswered);
     }
@@ -320,11 +343,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         Connection.Signal(this, StreamSignals.Resets);
     }
 
-    public void Abort()
-    {
-        const int Cancel = 8;
-        Reset(Cancel);
-    }
+    public void Abort() => Reset((int)Nghttp2.Cancel);
 
     public void DisableBuffering()
     {

@@ -24,6 +24,8 @@ internal static unsafe partial class Nghttp2
     // Error codes, RFC 9113 7.
     public const uint NoError = 0;
     public const uint ProtocolError = 1;
+    public const uint Cancel = 8;
+    public const uint EnhanceYourCalm = 11;
 
     public const uint DataEnds = 1;
     public const uint DataEndsWithoutStream = 2;
@@ -129,6 +131,9 @@ internal static unsafe partial class Nghttp2
 
     [LibraryImport(Library, EntryPoint = "nghttp2_session_want_write")]
     public static partial int WantsWrite(nint session);
+
+    [LibraryImport(Library, EntryPoint = "nghttp2_session_get_outbound_queue_size")]
+    public static partial nuint QueuedFrames(nint session);
 
     [LibraryImport(Library, EntryPoint = "nghttp2_session_set_stream_user_data")]
     public static partial int SetStreamData(nint session, int streamId, nint data);

@@ -10,6 +10,7 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
 {
     private const int FirstBytes = 1024;
     private const int NotShown = -1;
+    private const long Closed = long.MinValue / 2;
 
     private readonly Pipe _pipe = new(options);
     private readonly byte[] _first = new byte[FirstBytes];
@@ -17,12 +18,22 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     private int _sent;
     private bool _isPiped;
 
+    /// <summary>Bytes in the pipe that the application has not flushed yet.</summary>
+    private long _unflushed;
+
+    /// <summary>Flushed bytes that are still in the pipe, for which the connection's slot is charged. Negative after
+    /// <see cref="Close"/>, because the application may flush again.</summary>
+    private long _unsent;
+
     /// <summary>The number of bytes of <see cref="_first"/> that the I/O loop may send. Once it is set, neither it nor
     /// the decision to use the pipe changes.</summary>
     private int _shown = NotShown;
 
     /// <summary>Whether anything was written.</summary>
     public bool HasBegun { get; private set; }
+
+    /// <summary>Thread-safe.</summary>
+    public long UnsentBytes => Math.Max(Volatile.Read(ref _unsent), 0);
 
     // The members below are used by the connection's I/O loop.
 
@@ -51,20 +62,29 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     }
 
     /// <summary>Consumes the body up to the position that has been sent.</summary>
-    public void OnSent(SequencePosition sent)
+    public void OnSent(SequencePosition sent, long bytes)
     {
         if (_sent < _shown)
+        {
             _sent = sent.GetInteger();
+        }
         else if (_isPiped)
+        {
             _pipe.Reader.AdvanceTo(sent);
+            Charge(-bytes);
+        }
     }
 
     /// <summary>Stops sending the body.</summary>
     /// <param name="isGivenUp">Whether the stream was aborted, so that the application may still be writing.</param>
     public void Close(bool isGivenUp)
     {
-        if (isGivenUp || _isPiped)
-            _pipe.Reader.Complete();
+        if (!isGivenUp && !_isPiped)
+            return;
+        _pipe.Reader.Complete();
+        long left = Interlocked.Exchange(ref _unsent, Closed);
+        if (left > 0)
+            stream.Connection.Slot.AddBytes(-left);
     }
 
     /// <summary>Prepares for another response. The reader and the writer must both have completed.</summary>
@@ -76,6 +96,7 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
         _isPiped = false;
         _written = 0;
         _sent = 0;
+        _unsent = 0;
         _shown = NotShown;
     }
 
@@ -95,14 +116,20 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     {
         HasBegun = true;
         if (_isPiped)
+        {
             _pipe.Writer.Advance(bytes);
+            _unflushed += bytes;
+        }
         else
+        {
             _written += bytes;
+        }
     }
 
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
         _isPiped = true;
+        ChargeUnflushed();
         Show();
         ValueTask<FlushResult> flushed = _pipe.Writer.FlushAsync(cancellationToken);
         stream.Start();
@@ -115,8 +142,24 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     {
         _isPiped |= exception is not null;
         if (_isPiped)
+        {
+            ChargeUnflushed();
             _pipe.Writer.Complete(exception);
+        }
+
         Show();
+    }
+
+    private void ChargeUnflushed()
+    {
+        Charge(_unflushed);
+        _unflushed = 0;
+    }
+
+    private void Charge(long bytes)
+    {
+        if (bytes != 0 && Interlocked.Add(ref _unsent, bytes) >= 0)
+            stream.Connection.Slot.AddBytes(bytes);
     }
 
     // Must run before the pipe becomes readable, because the fixed buffer has to be sent first.

@@ -10,4 +10,7 @@ public sealed record GrpcEndPoint(EndPoint Address, IServerTls? Tls = null)
 
     /// <summary>Until this completes, the port is bound but new connections wait in the kernel's backlog.</summary>
     public Task Ready { get; init; } = Task.CompletedTask;
+
+    /// <summary>Limits the port's connections. Several ports can share a quota. Unlimited by default.</summary>
+    public ConnectionQuota? Quota { get; init; }
 }

@@ -98,9 +98,10 @@ internal sealed class MultiplexedPort(
         await wanted.Ready.WaitAsync(_stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!wanted.Ready.IsCompletedSuccessfully)
             return;
+        ConnectionQuota quota = wanted.Quota ?? new ConnectionQuota();
         while (await listener.AcceptAsync() is { } connection)
         {
-            Task sorting = DetectProtocolAsync(connection);
+            Task sorting = DetectProtocolAsync(new CountedConnection(connection, quota));
             if (sorting.IsCompleted)
                 continue;
             lock (_gate)

@@ -16,6 +16,9 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
 {
     private const string GrpcContentType = "application/grpc";
 
+    // Unavailable makes clients try another member.
+    private static readonly Status TooManyConnections = new(StatusCode.Unavailable, "etcdserver: too many connections");
+
     public GrpcCall CreateContext(IFeatureCollection contextFeatures)
     {
         GrpcCall call;
@@ -44,8 +47,10 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         if (admission.StatusCode != StatusCode.OK)
             return Refuse(context.Transport, StatusCodes.Status200OK, admission);
 
+        if (context.Transport.Slot is { } slot && (slot.IsSpare || slot.IsFull) && Check(slot, entry) is { } refusal)
+            return RefuseForLoad(context.Transport, entry.Method, refusal);
         if (!context.Share.TryBegin(options.Budget, context.Transport.Load, entry.Method))
-            return RefuseForLoad(context.Transport, entry.Method, options.Budget!);
+            return RefuseForLoad(context.Transport, entry.Method, options.Budget!.Refusal);
 
         if (entry.IsStreaming)
             Detach(context);
@@ -57,7 +62,7 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         return InvokeAfterAsync(wait, entry, context);
     }
 
-    // Up to 64 KiB of the response (the stream's buffer) may still be unsent when the call's budget is released here.
+    // The end of the response may still be unsent here. It counts towards the connection's quota.
     public void DisposeContext(GrpcCall context, Exception? exception)
     {
         context.WaitedFor = null;
@@ -108,11 +113,35 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         return Task.CompletedTask;
     }
 
-    private static Task RefuseForLoad(CallTransport transport, GrpcMethod method, CallBudget budget)
+    private static Task RefuseForLoad(CallTransport transport, GrpcMethod method, in Status refusal)
     {
         method.Counts.CountStarted();
-        method.Counts.CountHandled(budget.Refusal.StatusCode);
-        return Refuse(transport, StatusCodes.Status200OK, budget.Refusal);
+        method.Counts.CountHandled(refusal.StatusCode);
+        return Refuse(transport, StatusCodes.Status200OK, refusal);
+    }
+
+    // Probes and scrapes do not need room on the port. A WebSocket also begins with GET.
+    private static bool IsProbe(IHttpRequestFeature request) =>
+        (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method)) && request.Headers.Upgrade.Count == 0;
+
+    private static ValueTask RefuseConnectionAsync(PlainHttpCall call)
+    {
+        if (!call.IsHttp2)
+            call.ResponseHeaders.Connection = "close";
+        return call.WriteAsync(StatusCodes.Status503ServiceUnavailable, "text/plain", TooManyConnections.Detail + "\n");
+    }
+
+    // Unary priority calls always pass, so that an operator can examine and repair a full member.
+    private Status? Check(ConnectionSlot slot, MethodEntry entry)
+    {
+        if (entry.Method.HasPriority && !entry.IsStreaming)
+            return null;
+        if (slot.IsSpare && !slot.TryPromote())
+            return TooManyConnections;
+        if (!slot.IsFull || options.Budget is not { } budget)
+            return null;
+        budget.CountRefusal(CallLimit.ConnectionBytes);
+        return budget.Refusal;
     }
 
     private static Task RefuseVerb(CallTransport transport) => Refuse(
@@ -129,12 +158,16 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         if (isHttp2)
             SetDate(transport); // for HTTP/1, Kestrel sets the date
 
+        ConnectionSlot? slot = transport.Slot;
+        slot?.BeginRequest();
         try
         {
             if (isHttp2 && methods.Find(transport.Request.Path) is not null)
                 await RefuseContentType(transport);
             else if (options.PlainHttp is null)
                 transport.Response.StatusCode = StatusCodes.Status404NotFound;
+            else if (slot is { IsSpare: true } && !IsProbe(transport.Request) && !slot.TryPromote())
+                await RefuseConnectionAsync(new PlainHttpCall(transport, budget: null));
             else
                 await AnswerPlainAsync(options.PlainHttp, new PlainHttpCall(transport, options.Budget));
         }
@@ -153,6 +186,10 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
                 transport.Reset();
             else
                 transport.Response.StatusCode = StatusCodes.Status500InternalServerError;
+        }
+        finally
+        {
+            slot?.EndRequest();
         }
     }
 

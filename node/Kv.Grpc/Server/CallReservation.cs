@@ -9,6 +9,9 @@ internal sealed class CallReservation
     private GrpcMethod? _method;
     private long _held;
 
+    /// <summary>Whether the call has been admitted and has not ended.</summary>
+    public bool IsActive => _method is not null;
+
     /// <summary>Returns false if the limit on concurrent calls has been reached.</summary>
     public bool TryBegin(CallBudget? budget, ConnectionLoad? connection, GrpcMethod method)
     {

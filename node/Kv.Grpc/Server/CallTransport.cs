@@ -18,6 +18,9 @@ internal sealed class CallTransport
     /// <summary>The counters of the call's connection; null for an in-process call.</summary>
     public ConnectionLoad? Load { get; private set; }
 
+    /// <summary>The connection's share of its port; null for an in-process call.</summary>
+    public ConnectionSlot? Slot { get; private set; }
+
     public IHttpRequestFeature Request { get; private set; } = null!;
 
     public IRequestBodyPipeFeature RequestBody { get; private set; } = null!;
@@ -38,6 +41,7 @@ internal sealed class CallTransport
         Features = features;
         _peer = null;
         Load = features.Get<ConnectionLoad>();
+        Slot = features.Get<ConnectionSlot>();
         Request = features.GetRequiredFeature<IHttpRequestFeature>();
         RequestBody = features.GetRequiredFeature<IRequestBodyPipeFeature>();
         Response = features.GetRequiredFeature<IHttpResponseFeature>();

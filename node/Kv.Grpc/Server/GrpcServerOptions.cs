@@ -13,7 +13,7 @@ public sealed record GrpcServerOptions
     public int ReceiveMaxBytes { get; init; } = 1_572_864 + 524_288;
 
     /// <summary>The maximum number of concurrent calls on one connection, enforced by HTTP/2. etcd has no limit. This
-    /// one is far above normal use, and bounds the backlog of a client that never reads its responses.</summary>
+    /// one is far above normal use; a <see cref="ConnectionQuota"/> bounds the memory of the streams.</summary>
     public int StreamsPerConnectionMax { get; init; } = 100_000;
 
     /// <summary>How long a connection may be idle before the server pings it.</summary>
@@ -25,8 +25,8 @@ public sealed record GrpcServerOptions
     /// <summary>How long a new connection has to send the bytes that identify its protocol.</summary>
     public TimeSpan FirstBytesTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a client may stop reading a response that is sent in chunks before the server ends the call.
-    /// </summary>
+    /// <summary>How long a client may stop sending a unary request, or reading its response, before the server ends the
+    /// call.</summary>
     public TimeSpan ResponseStallTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The flow-control window of a connection: how many bytes the client may send before the server reads

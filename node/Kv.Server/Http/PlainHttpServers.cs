@@ -20,13 +20,15 @@ internal sealed class PlainHttpServers(ILogger log) : IAsyncDisposable
         Task ready,
         PlainHttpMethod answer,
         CallBudget? budget,
+        ConnectionQuota quota,
         CancellationToken cancelled)
     {
         if (urls.Count == 0)
             return;
         var server = new GrpcServer(new GrpcServerOptions { PlainHttp = answer, Budget = budget });
         _servers.Add(server);
-        await server.StartAsync(ListenEndPoints.Of(urls, tls).Select(port => port with { Ready = ready }), cancelled);
+        await server.StartAsync(
+            ListenEndPoints.Of(urls, tls).Select(port => port with { Ready = ready, Quota = quota }), cancelled);
         foreach (NodeUrl url in urls)
             Log.ServingMetrics(log, url.ToString());
     }

@@ -1,7 +1,9 @@
+using System.Threading.Channels;
 using Kv.Peers;
 using Kv.Peers.Outbound;
 using Kv.Raft;
 using Kv.Replication;
+using Kv.Storage;
 using Kv.Store;
 
 namespace Kv.Server.Leaders;
@@ -12,6 +14,11 @@ internal sealed class LeaderForwarder(
     ReplicaView view, MembershipStore members, PeerClient peers, TimeProvider time, TimeSpan patience)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    // Each forwarded request needs a connection, on this member and on the leader's peer port. This holds one item per
+    // request in progress, and the others wait in order.
+    private readonly Channel<bool> _forwarding =
+        Channel.CreateBounded<bool>((int)Math.Clamp(ResourceLimits.OpenFiles / 64, 4, 512));
 
     public PeerClient Peers => peers;
 
@@ -40,6 +47,20 @@ internal sealed class LeaderForwarder(
     }
 
     private async Task<T?> TryForwardAsync<T>(Func<Uri, CancellationToken, Task<T?>> there, CancellationToken limit)
+        where T : class
+    {
+        await _forwarding.Writer.WriteAsync(true, limit);
+        try
+        {
+            return await TryEachUrlAsync(there, limit);
+        }
+        finally
+        {
+            _forwarding.Reader.TryRead(out _);
+        }
+    }
+
+    private async Task<T?> TryEachUrlAsync<T>(Func<Uri, CancellationToken, Task<T?>> there, CancellationToken limit)
         where T : class
     {
         NodeId leader = view.Leader;

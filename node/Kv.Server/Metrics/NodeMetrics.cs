@@ -20,6 +20,8 @@ public sealed class NodeMetrics : IDisposable
         Leases = new LeaseMetrics(Registry);
         Health = new HealthMetrics(Registry);
         Load = new LoadMetrics(Registry);
+        Connections = new ConnectionMetrics(Registry);
+        Tokens = Registry.Gauge("kv_node_auth_tokens", "Simple auth tokens that this member stores.");
         Peers = new PeerMetrics(Registry);
         GrpcMetrics.AddTo(Registry, methods);
         Handling = isExtensive ? new GrpcLatencyMetrics(Registry) : null;
@@ -44,6 +46,10 @@ public sealed class NodeMetrics : IDisposable
     public HealthMetrics Health { get; }
 
     public LoadMetrics Load { get; }
+
+    public ConnectionMetrics Connections { get; }
+
+    public Gauge Tokens { get; }
 
     public PeerMetrics Peers { get; }
 

@@ -45,13 +45,13 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     // As in etcd, a removed member keeps running for this long, because peers may still need to learn of the removal.
     private static readonly TimeSpan RemovedGrace = TimeSpan.FromSeconds(1);
 
-    // More concurrent streams than any real client uses. It bounds the memory held by a client that never reads its
-    // responses.
+    // More concurrent streams than any real client uses.
     private const int StreamsMax = 100_000;
 
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationTokenSource _stopJsonStreams = new();
     private readonly PlainHttpServers _plainServers = new(log);
+    private readonly PortQuotas _quotas = PortQuotas.ForProcess(log);
     private readonly NodeTls _tls = NodeTls.Load(configuration, TimeProvider.System, log);
     private IReadOnlyList<GrpcMethod> _methods = [];
     private int _exitCode = ExitFailed;
@@ -86,6 +86,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             : new SimpleTokens(TimeProvider.System, configuration.Auth.TokenLifetime);
         using var passwords = new PasswordLane(configuration.Auth.BcryptCost);
         using var metrics = new NodeMetrics(() => _methods, configuration.HasExtensiveMetrics);
+        _quotas.ReportTo(metrics.Connections);
+        metrics.Tokens.ReadFrom(() => (tokens as SimpleTokens)?.Count ?? 0);
         var observation = new NodeDiagnostics(metrics, log);
         using var peers = new PeerClient(PeerNetwork.DialTimeout(configuration.Timing), _tls.CallPeer);
         disk.CreateDirectory(configuration.Storage.Files.Snapshots);
@@ -136,7 +138,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
 
         services.Learner.Update();
         await peerSide.StartAsync(
-            services.ForPeers, opened.Joined?.Members ?? [], OnMembersChanged, _stop.Token);
+            services.ForPeers, opened.Joined?.Members ?? [], OnMembersChanged, _quotas.Peers, _stop.Token);
         replicated.Start();
         Task firstTicks = new InitialTickAdvance(configuration.Timing, peerSide.Transport, inbox, TimeProvider.System)
             .RunAsync(_stop.Token);
@@ -314,10 +316,11 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         if (self.ListenClientHttpUrls.Count == 0)
             server.SetPlainHttpHandler(clients.AnswerAsync);
         await server.StartAsync(
-            ListenEndPoints.Of(self.ListenClientUrls, _tls.Clients).Select(port => port with { Ready = ready }),
+            ListenEndPoints.Of(self.ListenClientUrls, _tls.Clients)
+                .Select(port => port with { Ready = ready, Quota = _quotas.Clients }),
             _stop.Token);
         await _plainServers.ServeAsync(
-            self.ListenClientHttpUrls, _tls.Clients, ready, clients.AnswerAsync, budget, _stop.Token);
+            self.ListenClientHttpUrls, _tls.Clients, ready, clients.AnswerAsync, budget, _quotas.Clients, _stop.Token);
     }
 
     // As in etcd, metrics are served before a leader is elected, so that monitoring can see that there is no leader.
@@ -332,8 +335,9 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         metrics.Server.SetFeatures(configuration.Features);
         SetVersionMetric(member.Store.Members, metrics);
         PlainHttpMethod answer = PlainHttpBridge.ToMethod(site.AnswerMetricsAsync);
+        IReadOnlyList<NodeUrl> urls = configuration.Member.ListenMetricsUrls;
         return _plainServers.ServeAsync(
-            configuration.Member.ListenMetricsUrls, _tls.Clients, Task.CompletedTask, answer, null, _stop.Token);
+            urls, _tls.Clients, Task.CompletedTask, answer, null, _quotas.Metrics, _stop.Token);
     }
 
     private GrpcServer CreateServer(ReplicatedMember replicated, NodeServices services, NodeMetrics metrics)

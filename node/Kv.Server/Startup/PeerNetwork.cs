@@ -1,3 +1,4 @@
+using Kv.Grpc;
 using Kv.Peers;
 using Kv.Peers.Inbound;
 using Kv.Peers.Outbound;
@@ -79,7 +80,11 @@ internal sealed class PeerNetwork : IAsyncDisposable
     /// <param name="changed">Called on every membership change.</param>
     /// <exception cref="IOException">An address is already in use.</exception>
     public async Task StartAsync(
-        PeerServices services, IReadOnlyList<ClusterMember> told, Action changed, CancellationToken cancelled)
+        PeerServices services,
+        IReadOnlyList<ClusterMember> told,
+        Action changed,
+        ConnectionQuota quota,
+        CancellationToken cancelled)
     {
         _self.SetServices(services);
         var list = new PeerList(_member.MemberId, _member.Store.Members, told, Transport);
@@ -90,7 +95,9 @@ internal sealed class PeerNetwork : IAsyncDisposable
             changed();
         };
         await _server.StartAsync(
-            _configuration.Member.ListenPeerUrls.Select(url => ListenEndPoints.Of(url, _tls.Peers)), cancelled);
+            _configuration.Member.ListenPeerUrls
+                .Select(url => ListenEndPoints.Of(url, _tls.Peers) with { Quota = quota }),
+            cancelled);
     }
 
     /// <summary>Transfers leadership to the longest-connected voter before shutdown, so that the cluster need not wait

@@ -8,8 +8,16 @@ namespace Kv.Server.Tokens;
 /// <summary>Tokens compatible with etcd's <c>--auth-token=simple</c>: 16 random letters, a dot, and the log index just
 /// before the entry that issued the token. Each member keeps them in memory with a sliding expiry. A restart loses
 /// them, and clients then log in again.</summary>
-internal sealed class SimpleTokens(TimeProvider time, TimeSpan lifetime) : IUserTokens
+/// <param name="countMax">At this many tokens, a login drops those that have been unused longest.</param>
+internal sealed class SimpleTokens(TimeProvider time, TimeSpan lifetime, int countMax = SimpleTokens.CountMax)
+    : IUserTokens
 {
+    // About 20 MB. With the default lifetime, reaching it takes over 300 logins a second.
+    private const int CountMax = 100_000;
+
+    // Dropping tokens sorts all of them, so it drops this fraction at once.
+    private const int DroppedPart = 10;
+
     private const int Letters = 16;
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
@@ -37,6 +45,8 @@ internal sealed class SimpleTokens(TimeProvider time, TimeSpan lifetime) : IUser
     {
         if (time.GetElapsedTime(_sweptAt) > lifetime / SweepsPerLifetime)
             RemoveExpired();
+        if (_holders.Count >= countMax)
+            DropLeastRecentlyUsed();
         _holders[token] = new Holder(userName, time.GetTimestamp());
     }
 
@@ -94,6 +104,13 @@ internal sealed class SimpleTokens(TimeProvider time, TimeSpan lifetime) : IUser
             if (Unused(holder) > lifetime)
                 _holders.TryRemove(token, out _);
         }
+    }
+
+    private void DropLeastRecentlyUsed()
+    {
+        var oldest = _holders.ToArray().OrderBy(pair => pair.Value.LastUse);
+        foreach ((string token, _) in oldest.Take((countMax / DroppedPart) + 1))
+            _holders.TryRemove(token, out _);
     }
 
     private TimeSpan Unused(Holder holder) => time.GetElapsedTime(holder.LastUse);

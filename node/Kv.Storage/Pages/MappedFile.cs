@@ -75,7 +75,8 @@ internal sealed class MappedFile : IDisposable
         if (length <= View.ReservedBytes)
             return;
 
-        var larger = new MappedView(_file.Map(Math.Max(length, checked(View.ReservedBytes * 2))));
+        long step = Math.Min(View.ReservedBytes, PageFileOptions.ReserveBytesMax);
+        var larger = new MappedView(_file.Map(Math.Max(length, View.ReservedBytes + step)));
         View.Release();
         View = larger;
     }

@@ -3,12 +3,16 @@ namespace Kv.Storage.Pages;
 /// <summary>Options for opening a database file. The defaults are for production; tests use smaller values.</summary>
 public sealed record PageFileOptions
 {
+    /// <summary>The most address space to reserve ahead of need. It costs nothing unless the process has a limit. The
+    /// garbage collector takes half of such a limit, and old and new mappings exist side by side.</summary>
+    internal static long ReserveBytesMax { get; } = Math.Min(10L << 30, ResourceLimits.AddressSpaceBytes / 32);
+
     /// <summary>The page size of a new file. An existing file keeps its own.</summary>
     public int PageSize { get; init; } = 4096;
 
-    /// <summary>The address space reserved so that the file can grow without remapping. Unused address space costs
-    /// nothing. If the file outgrows it, it is remapped.</summary>
-    public long ReservedBytes { get; init; } = 10L << 30;
+    /// <summary>The address space reserved so that the file can grow without remapping. If the file outgrows it, it is
+    /// remapped.</summary>
+    public long ReservedBytes { get; init; } = ReserveBytesMax;
 
     /// <summary>The file grows by this much more than is needed now, as etcd's does.</summary>
     public long GrowBytes { get; init; } = 16L << 20;

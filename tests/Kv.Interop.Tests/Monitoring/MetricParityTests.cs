@@ -50,6 +50,7 @@ public sealed class MetricParityTests
         "etcd_debugging_server_watch_send_loop_progress_duration_seconds", "dotnet_thread_pool_queue_length",
         "kv_node_requests_in_flight", "kv_node_bytes_in_flight", "kv_node_writes_waiting",
         "kv_node_requests_refused_total", "kv_node_contradictions_total",
+        "kv_node_connection_memory_bytes", "kv_node_connections_refused_total", "kv_node_auth_tokens",
     ];
 
     [Fact]

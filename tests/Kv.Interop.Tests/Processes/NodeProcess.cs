@@ -40,7 +40,10 @@ public sealed class NodeProcess : IAsyncDisposable
     /// <summary>Starts the node without waiting for it to serve.</summary>
     public static NodeProcess Launch(NodeProgram program, NodeSettings settings)
     {
-        var start = new ProcessStartInfo(program.File, settings.Arguments)
+        string[] command = settings.Limits.Count == 0
+            ? [program.File, .. settings.Arguments]
+            : ["prlimit", .. settings.Limits, program.File, .. settings.Arguments];
+        var start = new ProcessStartInfo(command[0], command.Skip(1))
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

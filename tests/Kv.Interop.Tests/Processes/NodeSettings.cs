@@ -36,6 +36,9 @@ public sealed record NodeSettings(string DataDirectory)
     /// <summary>Additional environment variables.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>Options of <c>prlimit</c>, such as <c>--nofile=1024</c>.</summary>
+    public IReadOnlyList<string> Limits { get; init; } = [];
+
     public IReadOnlyList<string> Arguments
     {
         get

@@ -1,0 +1,168 @@
+using System.Buffers;
+using System.Net;
+using System.Net.Sockets;
+using Grpc.Core;
+using Kv.Grpc;
+using Kv.Testing;
+
+namespace Kv.Node.Tests.Grpc;
+
+/// <summary>Tests the limits on the number and the memory of a port's connections.</summary>
+public sealed class ConnectionQuotaTests
+{
+    private const string Path = "/kv.test.Raw/Large";
+    private const int ReplyBytes = 50_000;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private int _answered;
+
+    [Fact]
+    public async Task A_full_port_answers_probes_and_rejects_calls_until_it_has_room()
+    {
+        var quota = new ConnectionQuota(countMax: 1) { Spare = new ConnectionQuota(countMax: 4) };
+        await using GrpcServer server = await StartAsync(quota);
+        using Socket silent = RawHttp2.Connect(server.EndPoints[0]);
+        await UntilAsync(() => quota.Count == 1);
+        using HttpClient http = new();
+        string url = $"http://{server.EndPoints[0]}";
+
+        Assert.Equal(HttpStatusCode.OK, (await http.GetAsync(url)).StatusCode);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.PostAsync(url, content: null)).StatusCode);
+        Status refused = Wire.Status(await http.SendAsync(Wire.Request(url + Path, Wire.Frame([]))));
+        Assert.Equal(new Status(StatusCode.Unavailable, "etcdserver: too many connections"), refused);
+        Assert.Equal(2, quota.Refused(ConnectionLimit.Connections));
+
+        silent.Close();
+        await UntilAsync(() => quota.Count == 0);
+        Assert.Equal(
+            StatusCode.OK, Wire.Status(await http.SendAsync(Wire.Request(url + Path, Wire.Frame([])))).StatusCode);
+        Assert.Equal(1, quota.Count);
+    }
+
+    [Fact]
+    public async Task A_newcomer_replaces_the_idlest_connection_and_not_a_busy_one()
+    {
+        var quota = new ConnectionQuota(countMax: 2);
+        TaskCompletionSource arrived = new(), released = new();
+        await using GrpcServer server = await StartAsync(quota, new GrpcServerOptions
+        {
+            PlainHttp = async _ =>
+            {
+                arrived.SetResult();
+                await released.Task;
+            },
+        });
+        using HttpClient http = new();
+        Task<HttpResponseMessage> busy = http.GetAsync($"http://{server.EndPoints[0]}");
+        await arrived.Task.WaitAsync(Patience);
+
+        using Socket idle = RawHttp2.Connect(server.EndPoints[0]);
+        using Socket newcomer = Open(server, windowBytes: 1 << 20);
+        newcomer.Send(Calls(1));
+        new StreamEndReader(newcomer).Await(1);
+
+        Assert.Throws<SocketException>(() => idle.Receive(new byte[1]));
+        Assert.Equal((2, 1), (quota.Count, quota.Refused(ConnectionLimit.Connections)));
+        released.SetResult();
+        Assert.Equal(HttpStatusCode.OK, (await busy).StatusCode);
+    }
+
+    [Fact]
+    public async Task Calls_wait_while_their_client_does_not_read_and_all_succeed_when_it_does()
+    {
+        const int Count = 1000;
+        var quota = new ConnectionQuota(bytesMax: 16 << 20);
+        await using GrpcServer server = await StartAsync(quota);
+        using Socket client = Open(server, windowBytes: 0);
+        client.Send(Calls(Count));
+        await UntilAsync(() => quota.Bytes > Count * 4000);
+        Assert.InRange(Volatile.Read(ref _answered), 1, 100);
+
+        client.Send([
+            .. RawHttp2.Frame(RawHttp2.Settings, 0, 0, [0, RawHttp2.InitialWindowSize, 0, 1, 0, 0]),
+            .. RawHttp2.Frame(RawHttp2.WindowUpdate, 0, 0, [16, 0, 0, 0]),
+        ]);
+        new StreamEndReader(client).Await(Count);
+        Assert.Equal(Count, _answered);
+        await UntilAsync(() => quota.Bytes < 512 * 1024); // only the idle stream objects remain
+    }
+
+    [Fact]
+    public async Task The_connection_that_holds_the_most_is_closed_and_the_others_stay()
+    {
+        var quota = new ConnectionQuota(bytesMax: 4 << 20);
+        await using GrpcServer server = await StartAsync(quota);
+        using Socket modest = Open(server, windowBytes: 1 << 20);
+        using Socket greedy = Open(server, windowBytes: 0);
+        greedy.Send(Calls(1000));
+        await UntilAsync(() => quota.Refused(ConnectionLimit.Memory) == 1 && quota is { Count: 1, Bytes: 0 });
+
+        modest.Send(Calls(1));
+        new StreamEndReader(modest).Await(1);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_unary_call_is_reset_if_its_client_stops_sending_or_reading(bool isRequestWhole)
+    {
+        var options = new GrpcServerOptions { ResponseStallTimeout = TimeSpan.FromMilliseconds(200) };
+        await using GrpcServer server = await StartAsync(new ConnectionQuota(), options);
+        using Socket client = Open(server, windowBytes: 0);
+        client.Send(isRequestWhole ? Calls(1) : RawHttp2.Call(1, Path));
+
+        new StreamEndReader(client).Await(1);
+    }
+
+    [Fact]
+    public async Task A_client_that_does_not_read_its_socket_loses_the_connection()
+    {
+        var quota = new ConnectionQuota();
+        var options = new GrpcServerOptions { ResponseStallTimeout = TimeSpan.FromMilliseconds(200) };
+        await using GrpcServer server = await StartAsync(quota, options);
+        using Socket client = Open(server, windowBytes: 1 << 30);
+        client.Send(Calls(1000));
+
+        await UntilAsync(() => quota.Refused(ConnectionLimit.Stalled) == 1 && quota is { Count: 0, Bytes: 0 });
+    }
+
+    private static Socket Open(GrpcServer server, int windowBytes)
+    {
+        Socket socket = RawHttp2.Connect(server.EndPoints[0]);
+        socket.Send(windowBytes > 0
+            ? RawHttp2.Opening(windowBytes)
+            : [
+                .. RawHttp2.Preface,
+                .. RawHttp2.Frame(RawHttp2.Settings, 0, 0, [0, RawHttp2.InitialWindowSize, 0, 0, 0, 0]),
+            ]);
+        return socket;
+    }
+
+    private static byte[] Calls(int count) =>
+    [
+        .. Enumerable.Range(0, count).Select(call => (2 * call) + 1)
+            .SelectMany(stream => RawHttp2.Call(stream, Path).Concat(RawHttp2.Message(stream, []))),
+    ];
+
+    private static async Task UntilAsync(Func<bool> condition)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        using var patience = new CancellationTokenSource(Patience);
+        while (!condition())
+            await timer.WaitForNextTickAsync(patience.Token);
+    }
+
+    private async Task<GrpcServer> StartAsync(ConnectionQuota quota, GrpcServerOptions? options = null)
+    {
+        var server = new GrpcServer(options ?? new() { PlainHttp = call => call.WriteAsync(200, "text/plain", "ok") });
+        server.AddUnary(Path, (_, _, reply) =>
+        {
+            Interlocked.Increment(ref _answered);
+            reply.Write(new byte[ReplyBytes]);
+            return ValueTask.FromResult(Status.DefaultSuccess);
+        });
+        await server.StartAsync([new GrpcEndPoint(new IPEndPoint(IPAddress.Loopback, 0)) { Quota = quota }]);
+        return server;
+    }
+}
