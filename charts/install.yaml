@@ -870,11 +870,11 @@ spec:
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
                   resumeFrom:
-                    description: What a new cluster does with the volumes of a deleted cluster of the same name. A cluster ID resumes that cluster. None leaves the volumes unused, and starts empty or from spec.bootstrap. If unset, the cluster resumes when the choice is clear. Ignored after the cluster has formed.
+                    description: "What a new cluster does with the volumes that already have its members' names. A cluster ID resumes that cluster. Copy starts a cluster with a new ID from the most recent volume. None leaves the volumes unused, and starts empty or from spec.bootstrap. If unset, the cluster uses the volumes when the choice is clear. Ignored after the cluster has formed."
                     type: string
                     minLength: 1
                     maxLength: 16
-                    pattern: "^(None|[1-9a-f][0-9a-f]{0,15})$"
+                    pattern: "^(None|Copy|[1-9a-f][0-9a-f]{0,15})$"
                   retention:
                     description: Whether to delete or keep PersistentVolumeClaims that are no longer needed.
                     type: object
@@ -1205,7 +1205,7 @@ spec:
                 type: string
                 format: date-time
               clusterId:
-                description: Cluster ID, in hexadecimal. It is set when the cluster forms, and changes only if the cluster is recovered from a snapshot.
+                description: Cluster ID, in hexadecimal. It is set when the cluster forms, and changes only if the cluster is recovered from a snapshot or from copied volumes.
                 type: string
               compactedAt:
                 description: Time when the operator last compacted the key history because a database was full.
@@ -1365,6 +1365,9 @@ spec:
                 description: The metadata.generation that this status is based on.
                 type: integer
                 format: int64
+              observedUid:
+                description: The metadata.uid that this status was written for. A status with another UID is discarded.
+                type: string
               operation:
                 description: The operation in progress, if any.
                 type: object

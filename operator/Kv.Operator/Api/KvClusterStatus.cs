@@ -10,6 +10,9 @@ public sealed class KvClusterStatus : ApiModel
     [Description("The metadata.generation that this status is based on.")]
     public long? ObservedGeneration { get; set; }
 
+    [Description("The metadata.uid that this status was written for. A status with another UID is discarded.")]
+    public string? ObservedUid { get; set; }
+
     [Description("One-word summary of the cluster's state, such as Running. See conditions for details.")]
     public string? Phase { get; set; }
 
@@ -27,7 +30,7 @@ public sealed class KvClusterStatus : ApiModel
 
     [Description(
         "Cluster ID, in hexadecimal. It is set when the cluster forms, and changes only if the cluster is recovered " +
-        "from a snapshot.")]
+        "from a snapshot or from copied volumes.")]
     public string? ClusterId { get; set; }
 
     [Description("Version that the members run. If they run different versions, this is the lowest one.")]

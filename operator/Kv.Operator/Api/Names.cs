@@ -55,6 +55,15 @@ public static class Names
     /// <summary>On a claim that was taken over from a deleted KvCluster.</summary>
     public const string Resumed = "kvoperator.io/resumed";
 
+    /// <summary>On a claim: where its data was written; see <see cref="Objects.ClaimHome"/>.</summary>
+    public const string Home = "kvoperator.io/home";
+
+    /// <summary>On a copied claim that a new cluster starts from: the ID of the original cluster.</summary>
+    public const string CopyOf = "kvoperator.io/copy-of";
+
+    /// <summary>On a pod that only inspects a volume: the UID of the claim.</summary>
+    public const string Inspects = "kvoperator.io/inspects";
+
     /// <summary>On a claim: the storage class that the spec named. The API server may fill in another one.</summary>
     public const string RequestedClass = "kvoperator.io/requested-class";
 

@@ -16,6 +16,8 @@ namespace Kv.Operator.Api;
     "spec.storage.quota cannot be larger than spec.storage.size")]
 public sealed class StorageSpec : ApiModel
 {
+    internal const string Copy = "Copy";
+
     [Default]
     [Pattern(Patterns.Bytes)]
     [Length(1, 20)]
@@ -42,12 +44,13 @@ public sealed class StorageSpec : ApiModel
     [Description("Whether to delete or keep PersistentVolumeClaims that are no longer needed.")]
     public RetentionSpec Retention { get; set; } = new();
 
-    [Pattern("^(None|[1-9a-f][0-9a-f]{0,15})$")]
+    [Pattern("^(None|Copy|[1-9a-f][0-9a-f]{0,15})$")]
     [Length(1, 16)]
     [Description(
-        "What a new cluster does with the volumes of a deleted cluster of the same name. A cluster ID resumes that " +
-        "cluster. None leaves the volumes unused, and starts empty or from spec.bootstrap. If unset, the cluster " +
-        "resumes when the choice is clear. Ignored after the cluster has formed.")]
+        "What a new cluster does with the volumes that already have its members' names. A cluster ID resumes that " +
+        "cluster. Copy starts a cluster with a new ID from the most recent volume. None leaves the volumes unused, " +
+        "and starts empty or from spec.bootstrap. If unset, the cluster uses the volumes when the choice is clear. " +
+        "Ignored after the cluster has formed.")]
     public string? ResumeFrom { get; set; }
 }
 

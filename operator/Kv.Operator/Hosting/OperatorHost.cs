@@ -114,8 +114,11 @@ internal static class OperatorHost
         .AddSingleton<OperatorRuntime>();
 
     private static IServiceCollection AddReconcilers(this IServiceCollection all, OperatorOptions options) => all
-        .AddSingleton(services =>
-            options.Defaults with { OperatorNamespace = services.Get<KubernetesClientConfiguration>().Namespace })
+        .AddSingleton(services => options.Defaults with
+        {
+            OperatorNamespace = services.Get<KubernetesClientConfiguration>().Namespace,
+            KubernetesId = ClaimHome.Fingerprint(services.Get<KubernetesClientConfiguration>().Authorities?.ReadPem()),
+        })
         .AddSingleton<IClusterEvents, RecordedEvents>()
         .AddSingleton<ISnapshotEvents, RecordedEvents>()
         .AddSingleton<MemberChannels>()

@@ -117,6 +117,15 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public static string VolumeNameOf(string member) => $"data-{member}";
 
+    /// <summary>Whether a claim has the name of one of this cluster's members.</summary>
+    public bool IsMemberClaim(string claim) => claim.StartsWith(VolumeNameOf($"{Name}-"), StringComparison.Ordinal) &&
+        claim[VolumeNameOf($"{Name}-").Length..] is { Length: > 0 } serial && serial.All(char.IsAsciiDigit);
+
+    /// <summary>Whether the operator made this object for a cluster of this name, with whatever UID.</summary>
+    public bool IsNamedIn(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
+        entity.GetLabel(Names.Cluster) == Name && entity.GetLabel(Names.ManagedBy) == Names.FieldManager &&
+        entity.GetAnnotation(Names.ClusterUid) is not null;
+
     /// <summary>The pod selector of Services and the disruption budget. It must never change.</summary>
     public Dictionary<string, string> Selector() => new()
     {

@@ -21,6 +21,9 @@ public sealed record OperatorDefaults
     /// <summary>The networks in which etcd clusters can be adopted; null allows all.</summary>
     public AddressRanges? AdoptionRanges { get; init; }
 
+    /// <summary>Tells this Kubernetes from others: a hash of its API server's CA.</summary>
+    public string KubernetesId { get; init; } = "";
+
     /// <summary>The namespace of the operator's pods, which the members' NetworkPolicies must admit.</summary>
     public string OperatorNamespace { get; init; } = "kv-operator";
 }

@@ -57,6 +57,19 @@ public static class VolumePreparation
         }
     }
 
+    /// <summary>Turns the copied data of another cluster's member into that of a new cluster's first member.</summary>
+    public static void Detach(V1Pod pod, ClusterLayout layout, string member) => Add(
+        pod,
+        "detach",
+        [
+            "data",
+            "detach",
+            $"--data-dir={MemberPod.DataDirectory}",
+            $"--name={member}",
+            $"--initial-cluster-token={layout.Uid}",
+            $"--initial-advertise-peer-urls={layout.PeerUrlOf(member)}",
+        ]);
+
     /// <summary>Backs up a member's data before it starts with --force-new-cluster.</summary>
     public static void Keep(V1Pod pod, RecoveryRecord recovery)
     {
@@ -72,11 +85,11 @@ public static class VolumePreparation
         pod.SetAnnotation(Names.Recovery, number);
     }
 
-    /// <summary>Adds an init container based on the kv-node container, without the server-only settings.</summary>
-    private static V1Container Add(V1Pod pod, string name, List<string> arguments)
+    /// <summary>A container based on the pod's kv-node container, without the server-only settings.</summary>
+    internal static V1Container Tool(V1Pod pod, string name, List<string> arguments)
     {
         V1Container node = pod.Spec.Containers![0];
-        var container = new V1Container
+        return new V1Container
         {
             Name = name,
             Image = node.Image,
@@ -88,6 +101,11 @@ public static class VolumePreparation
             TerminationMessagePolicy = node.TerminationMessagePolicy,
             VolumeMounts = [.. node.VolumeMounts!.Where(mount => mount.Name is "data" or "tmp")],
         };
+    }
+
+    private static V1Container Add(V1Pod pod, string name, List<string> arguments)
+    {
+        V1Container container = Tool(pod, name, arguments);
         pod.Spec.InitContainers = [.. pod.Spec.InitContainers ?? [], container];
         return container;
     }

@@ -89,6 +89,13 @@ public abstract record ClusterAction(string Why)
             record with { ClusterId = ClusterId };
     }
 
+    /// <summary>Clears the record, so that it is rebuilt from restored volumes.</summary>
+    public sealed record ForgetCluster(string Why) : ClusterAction(Why)
+    {
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
+            new() { NextSerial = record.NextSerial, AdoptedAt = record.AdoptedAt, LastRecovery = record.LastRecovery };
+    }
+
     public sealed record EndAdoption(string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
@@ -206,7 +213,8 @@ public abstract record ClusterAction(string Why)
     /// <summary>Removes the recovery annotation, unless its value has changed.</summary>
     public sealed record DropRequest(string Request, string Why) : ClusterAction(Why);
 
-    /// <summary>Fences a volume during the given recovery: it is retained but no longer belongs to a member.</summary>
+    /// <summary>Fences a volume: it is retained but no longer belongs to a member.</summary>
+    /// <param name="Recovery">The number of the recovery; 0 for a copied volume that was not chosen.</param>
     public sealed record FenceVolume(string Member, string Uid, int Recovery, string Why) : ClusterAction(Why);
 
     public sealed record CreateVolume(string Member, string Why) : ClusterAction(Why);
@@ -220,6 +228,22 @@ public abstract record ClusterAction(string Why)
 
     /// <summary>Takes over a claim that a deleted KvCluster of the same name left behind.</summary>
     public sealed record ResumeVolume(string Member, string Uid, string Why) : ClusterAction(Why);
+
+    /// <summary>Starts a pod that reports what a restored volume holds.</summary>
+    public sealed record InspectVolume(string Member, string Uid, string Why) : ClusterAction(Why);
+
+    /// <summary>Makes a copied claim the volume of a new cluster's first member.</summary>
+    public sealed record TakeCopy(string Member, string Uid, ulong OriginalId, string Why) : ClusterAction(Why)
+    {
+        /// <summary>A copy must not join the etcd cluster that its original has adopted.</summary>
+        public bool EndsAdoption { get; init; }
+
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
+            EndsAdoption ? record with { AdoptedAt = record.AdoptedAt ?? now } : record;
+    }
+
+    /// <summary>Takes over a restored pod that runs on its member's own volume.</summary>
+    public sealed record AdoptPod(string Member, string Uid, string Why) : ClusterAction(Why);
 
     public sealed record DeleteVolume(string Member, string Uid, string Version, string Why) : ClusterAction(Why);
 

@@ -30,6 +30,9 @@ public sealed record DesiredCluster
 
     public bool IgnoresOldVolumes { get; init; }
 
+    /// <summary>Whether any volumes with the members' names count as copies to start from.</summary>
+    public bool TakesCopies { get; init; }
+
     /// <summary>Whether the spec names a source for the initial data.</summary>
     public bool HasBootstrap { get; init; }
 

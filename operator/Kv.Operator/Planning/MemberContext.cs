@@ -46,8 +46,8 @@ public sealed class MemberContext(
 
     /// <summary>Whether the volume holds this cluster's data. The first member has data before its volume can be marked
     /// with the cluster ID.</summary>
-    public bool HasData => HasVolume &&
-        (volume!.MarkedFor == scene.Observed.Record.ClusterId || (volume.MarkedFor == 0 && IsFormingSeed));
+    public bool HasData => HasVolume && volume!.Origin != VolumeOrigin.Copy &&
+        (volume.MarkedFor == scene.Observed.Record.ClusterId || (volume.MarkedFor == 0 && IsFormingSeed));
 
     /// <summary>Whether the member has ever had data of this cluster. If so, starting it empty would lose votes and
     /// entries that it has acknowledged.</summary>

@@ -20,6 +20,16 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether the pod belongs to this KvCluster rather than an earlier one with the same name.</summary>
     public bool IsOurs { get; init; } = true;
 
+    /// <summary>Whether the pod was made for an earlier KvCluster of the same name, or is a restored copy of one.
+    /// </summary>
+    public bool IsLeftOver { get; init; }
+
+    /// <summary>Whether a backup tool is still filling the pod's volume.</summary>
+    public bool IsBeingRestored { get; init; }
+
+    /// <summary>Null unless the pod only inspects its volume.</summary>
+    public VolumeInspection? Inspection { get; init; }
+
     public required string Template { get; init; }
 
     public required DateTimeOffset CreatedAt { get; init; }
@@ -96,6 +106,17 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// <summary>Whether an earlier KvCluster of the same name left it behind.</summary>
     public bool IsLeftOver { get; init; }
 
+    public VolumeOrigin Origin { get; init; }
+
+    /// <summary>Whether it was restored from a backup of a running cluster that had today's spec.bootstrap.</summary>
+    public bool IsRestoredWithSpec { get; init; }
+
+    /// <summary>The original's ID, from the choice of this copy until the new cluster has marked it; otherwise 0.
+    /// </summary>
+    public ulong CopyOf { get; init; }
+
+    public bool IsChosenCopy => IsOurs && !IsRetained && CopyOf != 0;
+
     /// <summary>Whether it was taken over from an earlier KvCluster.</summary>
     public bool IsResumed { get; init; }
 
@@ -110,5 +131,6 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// <summary>The class that the spec named when it was created; null if none was recorded.</summary>
     public string? RequestedClass { get; init; }
 
-    public bool HoldsOtherThan(ulong clusterId) => MarkedFor != 0 && MarkedFor != clusterId;
+    public bool HoldsOtherThan(ulong clusterId) =>
+        Origin == VolumeOrigin.Copy || (MarkedFor != 0 && MarkedFor != clusterId);
 }

@@ -18,16 +18,17 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
     /// <returns>Whether only retained claims are left.</returns>
     public async Task<bool> AdvanceAsync(ClusterLayout layout, string? reasonToKeep, CancellationToken stop)
     {
-        bool IsOurs(k8s.IKubernetesObject<V1ObjectMeta> part) => part.GetAnnotation(Names.ClusterUid) == layout.Uid;
+        // What a backup tool has restored since the deletion has the same annotations, but is wanted.
+        bool IsOurs(V1Pod pod) => pod.GetAnnotation(Names.ClusterUid) == layout.Uid && !RestoredState.IsFilling(pod);
+        bool IsToRelease(V1PersistentVolumeClaim claim) =>
+            ClusterObserver.Read(claim, layout) is { IsOurs: true, IsRetained: false } &&
+            (ClaimHome.Read(claim) is not { } home || home.Uid == claim.Uid());
         V1Pod[] pods = [.. (await _live.PodsOfAsync(layout.Namespace, layout.Name, stop)).Where(IsOurs)];
         foreach (V1Pod pod in pods.Where(pod => pod.DeletionTimestamp() is null))
             await client.DeleteAsync(pod, stop);
 
         V1PersistentVolumeClaim[] claims =
-        [
-            .. (await _live.VolumesOfAsync(layout.Namespace, layout.Name, stop))
-                .Where(claim => IsOurs(claim) && claim.GetLabel(Names.Retained) != "true"),
-        ];
+            [.. (await _live.VolumesOfAsync(layout.Namespace, layout.Name, stop)).Where(IsToRelease)];
         foreach (V1PersistentVolumeClaim claim in claims.Where(claim => claim.DeletionTimestamp() is null))
             Publish(layout, await ReleaseAsync(layout, claim, reasonToKeep, stop));
         if (pods.Length + claims.Length > 0)
@@ -40,8 +41,7 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         ClusterLayout layout, V1PersistentVolumeClaim claim, string? reasonToKeep, CancellationToken stop)
     {
         ClusterRecord record = StatusRecord.Read(layout.Cluster.Status ?? new KvClusterStatus());
-        ObservedVolume volume =
-            ObservedStateReader.Read(claim, claim.GetLabel(Names.Member) ?? claim.Name(), layout.Uid);
+        ObservedVolume volume = ClusterObserver.Read(claim, layout);
         if (volume.HoldsOtherThan(record.ClusterId))
             reasonToKeep ??= "it holds another cluster's data";
         if (reasonToKeep is null)

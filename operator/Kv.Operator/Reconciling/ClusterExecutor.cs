@@ -31,8 +31,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             ClusterAction.LetGo => SetFinalizerAsync(layout, isWanted: false, stop),
             ClusterAction.CreateVolume create => CreateAsync(NewVolume(layout, seen, create.Member), stop),
             ClusterAction.MarkVolume mark => ChangeVolumeAsync(
-                layout, mark.Member, mark.Uid,
-                claim => claim.SetAnnotation(Names.InitializedFor, StatusRecord.FormatId(mark.ClusterId)), stop),
+                layout, mark.Member, mark.Uid, claim => Mark(layout, claim, mark.ClusterId), stop),
             ClusterAction.GrowVolume grow => ChangeVolumeAsync(
                 layout, grow.Member, grow.Uid, claim => Grow(layout, claim), stop),
             ClusterAction.RetainVolume retain => ChangeVolumeAsync(
@@ -40,7 +39,11 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             ClusterAction.ResumeVolume resume => ChangeVolumeAsync(
                 layout, resume.Member, resume.Uid, claim => Resume(layout, claim), stop),
             ClusterAction.FenceVolume fence => ChangeVolumeAsync(
-                layout, fence.Member, fence.Uid, claim => Fence(claim, fence.Recovery), stop),
+                layout, fence.Member, fence.Uid, claim => Fence(layout, claim, fence), stop),
+            ClusterAction.TakeCopy take => ChangeVolumeAsync(
+                layout, take.Member, take.Uid, claim => TakeCopy(layout, claim, take), stop),
+            ClusterAction.InspectVolume inspect => InspectAsync(layout, seen, inspect, stop),
+            ClusterAction.AdoptPod adopt => AdoptAsync(layout, adopt, stop),
             ClusterAction.DropRequest drop => DropRequestAsync(layout, drop.Request, stop),
             ClusterAction.DeleteVolume delete => client.DeleteAsync<V1PersistentVolumeClaim>(
                 ClusterLayout.VolumeNameOf(delete.Member), layout.Namespace, Exactly(delete.Uid, delete.Version), stop),
@@ -118,12 +121,33 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         bool isReady = seen.Observed.Record.Find(create.Member) is { Phase: MemberPhase.Ready };
         bool isServing = isReady && create.Start != PodStart.Survive;
         V1Pod pod = MemberPod.Build(layout, create.Member, create.Start, create.InitialCluster, isServing);
-        if (create.Start == PodStart.FormCluster && seen.Snapshot is { } source)
+        bool isCopy = seen.Observed.Volumes.Any(volume => volume.Member == create.Member && volume.IsChosenCopy);
+        if (create.Start == PodStart.FormCluster && isCopy)
+            VolumePreparation.Detach(pod, layout, create.Member);
+        else if (create.Start == PodStart.FormCluster && seen.Snapshot is { } source)
             VolumePreparation.Restore(pod, layout, create.Member, source);
         if (create.Start == PodStart.Survive && seen.Observed.Record.Recovery is { } recovery)
             VolumePreparation.Keep(pod, recovery);
         await CreateAsync(await _memory.AddAsync(pod, layout, seen.Observed.Volumes, stop), stop);
     }
+
+    private async Task InspectAsync(
+        ClusterLayout layout, Observation seen, ClusterAction.InspectVolume inspect, CancellationToken stop)
+    {
+        V1Pod pod = InspectionPod.Build(layout, inspect.Member, inspect.Uid);
+        await CreateAsync(await _memory.AddAsync(pod, layout, seen.Observed.Volumes, stop), stop);
+    }
+
+    private Task<V1Pod?> AdoptAsync(ClusterLayout layout, ClusterAction.AdoptPod adopt, CancellationToken stop) =>
+        client.ModifyAsync<V1Pod>(
+            adopt.Member,
+            layout.Namespace,
+            pod =>
+            {
+                RestoredObjects.Own(layout, pod);
+                return pod.Uid() == adopt.Uid;
+            },
+            stop);
 
     /// <summary>Dry-runs the new pod before deleting the old one, so that a rejected pod does not leave the member
     /// down. A quota error is ignored unless the new pod is larger, because deleting the old pod frees its share.
@@ -200,12 +224,37 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         claim.SetAnnotation(Names.Voters, null); // It would be outdated if the operator misses the next deletion.
         claim.SetAnnotation(Names.Resumed, "true");
         claim.SetAnnotation(Names.ClusterUid, layout.Uid);
+        claim.SetAnnotation(Names.Home, ClaimHome.Of(layout, claim).ToString());
     }
 
-    private static void Fence(V1PersistentVolumeClaim claim, int recovery)
+    private static void Mark(ClusterLayout layout, V1PersistentVolumeClaim claim, ulong clusterId)
     {
+        claim.SetAnnotation(Names.InitializedFor, StatusRecord.FormatId(clusterId));
+        claim.SetAnnotation(Names.Home, ClaimHome.Of(layout, claim).ToString());
+    }
+
+    private static void TakeCopy(ClusterLayout layout, V1PersistentVolumeClaim claim, ClusterAction.TakeCopy take)
+    {
+        Label(layout, claim, take.Member);
+        Resume(layout, claim);
+        claim.SetAnnotation(Names.InitializedFor, null);
+        claim.SetAnnotation(Names.CopyOf, StatusRecord.FormatId(take.OriginalId));
+    }
+
+    private static void Fence(ClusterLayout layout, V1PersistentVolumeClaim claim, ClusterAction.FenceVolume fence)
+    {
+        Label(layout, claim, fence.Member);
         claim.SetLabel(Names.Retained, "true");
-        claim.SetAnnotation(Names.Fenced, recovery.ToString(CultureInfo.InvariantCulture));
+        claim.SetAnnotation(Names.Fenced, fence.Recovery.ToString(CultureInfo.InvariantCulture));
+    }
+
+    /// <summary>A copy under another name has the labels of its original, or none.</summary>
+    private static void Label(ClusterLayout layout, V1PersistentVolumeClaim claim, string member)
+    {
+        foreach ((string key, string value) in layout.Labels())
+            claim.SetLabel(key, value);
+        claim.SetLabel(Names.Member, member);
+        claim.SetAnnotation(Names.ClusterUid, layout.Uid);
     }
 
     private Task<V1KvCluster?> DropRequestAsync(ClusterLayout layout, string request, CancellationToken stop) =>

@@ -29,6 +29,8 @@ public sealed class ClusterObserver(
         List<V1Pod> pods = [.. await objects.PodsOfAsync(layout.Namespace, layout.Name, stop)];
         List<V1PersistentVolumeClaim> volumes =
             [.. await objects.VolumesOfAsync(layout.Namespace, layout.Name, stop)];
+        if (objects is LiveObjects && record is { ClusterId: 0, Members: [], Recovery: null } && !wanted.IsDeleting)
+            await AddCopiesAsync(layout, volumes, stop);
         await AddForeignAsync(layout, record, pods, volumes, stop);
 
         // Members of a cluster being deleted are not queried: deletion must not depend on them.
@@ -47,7 +49,7 @@ public sealed class ClusterObserver(
         (IReadOnlyList<ObservedPod> podsFound, HashSet<string> stranded) = await FindAsync(layout, pods, volumes, stop);
         ObservedVolume[] volumesFound =
         [
-            .. volumes.Select(claim => ObservedStateReader.Read(claim, MemberOf(claim), layout.Uid))
+            .. volumes.Select(claim => Read(claim, layout))
                 .Select(volume => stranded.Contains(volume.Member) ? volume with { IsLost = true } : volume),
         ];
         bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < wanted.VolumeBytes);
@@ -84,6 +86,9 @@ public sealed class ClusterObserver(
             Denial = denial is null ? null : memory.Access.OnDenied(layout, certificates.Trust, denial),
         };
     }
+
+    internal static ObservedVolume Read(V1PersistentVolumeClaim claim, ClusterLayout layout) =>
+        RestoredState.Add(ObservedStateReader.Read(claim, MemberOf(claim), layout.Uid), claim, layout);
 
     /// <summary>Queries the members and drops responses from other clusters. A deleted pod's IP address may now belong
     /// to another cluster's member, whose member list would make ours appear removed.</summary>
@@ -143,6 +148,7 @@ public sealed class ClusterObserver(
                 Node = pod.Spec.NodeName ?? "",
                 Zone = await zones.OfAsync(pod, stop),
             };
+            read = RestoredState.Add(read, pod, layout);
             if (PeerAdmission.IsRolledOut(layout) && PeerAdmission.IsMissingIn(layout, pod))
                 read = read with { Template = $"{read.Template}-any-peer" }; // makes the pod outdated
             V1PersistentVolumeClaim? claim =
@@ -161,6 +167,19 @@ public sealed class ClusterObserver(
         }
 
         return (found, stranded);
+    }
+
+    /// <summary>Finds claims with the members' names before a cluster forms. A copy from a cluster of another name has
+    /// that cluster's labels.</summary>
+    private async Task AddCopiesAsync(
+        ClusterLayout layout, List<V1PersistentVolumeClaim> volumes, CancellationToken stop)
+    {
+        IList<V1PersistentVolumeClaim> all =
+            await client.ListAsync<V1PersistentVolumeClaim>(layout.Namespace, cancellationToken: stop);
+        volumes.AddRange(all.Where(claim => layout.IsMemberClaim(claim.Name()) &&
+            claim.GetLabel(Names.Cluster) != layout.Name &&
+            (claim.GetAnnotation(Names.InitializedFor) is not null ||
+                layout.Spec.Storage.ResumeFrom == StorageSpec.Copy)));
     }
 
     /// <summary>Looks up conflicting pods and claims by name, because they lack the operator's labels.</summary>
@@ -201,7 +220,7 @@ public sealed class ClusterObserver(
         [
             .. pods
                 .Where(pod => pod.GetAnnotation(Names.ClusterUid) == layout.Uid)
-                .Where(pod => !string.IsNullOrEmpty(pod.Status.PodIP))
+                .Where(pod => !string.IsNullOrEmpty(pod.Status.PodIP) && pod.GetAnnotation(Names.Inspects) is null)
                 .Where(pod => pod.DeletionTimestamp() is null || // a replaced member's pod may never end
                     layout.Cluster.Status?.Members?.Any(member => member.Name == pod.Name()) == true)
                 .Select(pod => new MemberEndpoint(

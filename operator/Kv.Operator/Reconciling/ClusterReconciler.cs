@@ -30,6 +30,7 @@ public sealed class ClusterReconciler(
     private readonly ClusterExecutor _hands = new(client, calls);
     private readonly SharedObjectsReconciler _keeper = new(client);
     private readonly AuthorityKeeper _authority = new(client, cached);
+    private readonly ClaimKeeper _claims = new(client);
     private readonly NodeZones _zones = new(client, clock);
 
     /// <summary>The planner's timeouts. Tests shorten them.</summary>
@@ -83,6 +84,9 @@ public sealed class ClusterReconciler(
         if (!needsFinalizer && cluster.HasFinalizer(Names.Finalizer) && cluster.DeletionTimestamp() is null)
             cluster = await DropFinalizerAsync(cluster, stop);
 
+        if (cluster.Status?.ObservedUid is { } writtenFor && writtenFor != cluster.Uid())
+            cluster = await DiscardStatusAsync(cluster, stop);
+
         ReconcileState memory = MemoryOf(cluster);
         var layout = new ClusterLayout(cluster, defaults);
         DesiredCluster wanted = DesiredStateReader.Read(layout, Times) with { NeedsFinalizer = needsFinalizer };
@@ -121,6 +125,15 @@ public sealed class ClusterReconciler(
         }
     }
 
+    /// <summary>A status that was restored with its object describes the original. It is rebuilt from the claims.
+    /// </summary>
+    private Task<V1KvCluster> DiscardStatusAsync(V1KvCluster cluster, CancellationToken stop)
+    {
+        V1KvCluster changed = KubernetesJson.Clone(cluster);
+        changed.Status = new KvClusterStatus { ObservedUid = cluster.Uid() };
+        return client.PatchStatusAsync(cluster, changed, stop);
+    }
+
     /// <summary>Saves the intent in the status, then carries out the action.</summary>
     private async Task<ClusterAction> ActAsync(
         ClusterLayout layout,
@@ -133,7 +146,7 @@ public sealed class ClusterReconciler(
         // If the API server rejected this action last time, retry it before reporting it. Otherwise the status would
         // alternate between in progress and blocked.
         bool isOfObject = step.Action is ClusterAction.CreatePod or ClusterAction.CreateVolume
-            or ClusterAction.TakeSnapshot or ClusterAction.RestartPod;
+            or ClusterAction.TakeSnapshot or ClusterAction.RestartPod or ClusterAction.InspectVolume;
         bool wasRefused = (isOfObject && memory.Refused == step.Action) ||
             (step.Action is ClusterAction.GrowVolume grow && memory.RefusedResize?.Bytes == grow.Bytes);
         if (!wasRefused)
@@ -237,9 +250,11 @@ public sealed class ClusterReconciler(
         async Task ReadTrustAsync(bool mayChange) =>
             certificates = await trust.PrepareAsync(layout, mayChange, stop);
         bool isTouched = IsTouched(wanted);
+        await _claims.KeepAsync(objects, layout, memory, stop);
         if (isTouched)
             await _authority.KeepAsync(layout, memory, stop);
-        ClusterAction? ofTrust = await ObstacleOfAsync(layout, () => ReadTrustAsync(isTouched));
+        ClusterAction? ofTrust = await ObstacleOfAsync(
+            layout, () => isTouched ? AdoptingAsync(layout, () => ReadTrustAsync(true), stop) : ReadTrustAsync(false));
         if (!isTouched)
             return (null, certificates);
 
@@ -247,9 +262,27 @@ public sealed class ClusterReconciler(
         if (ofTrust is not null)
             await ObstacleOfAsync(layout, () => ReadTrustAsync(mayChange: false));
         int voters = layout.Cluster.Status?.Members?.Count(member => member.Role is "Leader" or "Voter") ?? 0;
-        ClusterAction? ofObjects =
-            await ObstacleOfAsync(layout, () => _keeper.KeepAsync(objects, layout, memory, voters, stop));
+        Task KeepObjectsAsync() => _keeper.KeepAsync(objects, layout, memory, voters, stop);
+        ClusterAction? ofObjects = await ObstacleOfAsync(layout, () => AdoptingAsync(layout, KeepObjectsAsync, stop));
         return (ofTrust ?? ofObjects, certificates);
+    }
+
+    /// <summary>Runs a preparation step. If restored objects are in its way, adopts them and runs it again.</summary>
+    private async Task AdoptingAsync(ClusterLayout layout, Func<Task> prepare, CancellationToken stop)
+    {
+        try
+        {
+            await prepare();
+        }
+        catch (ObstacleException found) when (found.Obstacle == Obstacle.ForeignObject)
+        {
+            IReadOnlyList<string> adopted = await new RestoredObjects(client).AdoptAsync(layout, stop);
+            if (adopted.Count == 0)
+                throw;
+            string text = $"Adopted restored objects: {string.Join(", ", adopted)}.";
+            events.Publish(layout.Cluster, isWarning: false, EventReasons.AdoptObjects, text);
+            await prepare();
+        }
     }
 
     /// <summary>Runs a preparation step and returns the problem that blocked it, if any.</summary>

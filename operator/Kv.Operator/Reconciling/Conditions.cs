@@ -19,6 +19,7 @@ public static class Conditions
         ["pause"] = "Paused",
         ["specification"] = "InvalidSpec",
         ["add finalizer"] = "Forming",
+        ["restored objects"] = "Recalling",
         ["foreign objects"] = "ForeignObject",
         ["recovery"] = "Recovering",
         ["recall"] = "Recalling",

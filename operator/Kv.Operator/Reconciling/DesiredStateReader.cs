@@ -40,6 +40,7 @@ public static class DesiredStateReader
             StorageClass = spec.Storage.StorageClassName,
             ResumeFrom = StatusRecord.ParseId(spec.Storage.ResumeFrom),
             IgnoresOldVolumes = spec.Storage.ResumeFrom == "None",
+            TakesCopies = spec.Storage.ResumeFrom == StorageSpec.Copy,
             HasBootstrap = spec.Bootstrap is not null,
             Times = spec.Repair?.NodeTimeoutSeconds is { } seconds
                 ? times with { NodeTimeout = TimeSpan.FromSeconds(seconds) }

@@ -7,6 +7,7 @@ namespace Kv.Operator.Reconciling;
 /// type.</summary>
 public static class EventReasons
 {
+    public const string AdoptObjects = "AdoptObjects";
     public const string Open = "Open";
     public const string RotateAuthority = "RotateAuthority";
 
@@ -43,6 +44,10 @@ public static class EventReasons
         ClusterAction.GrowVolume => "GrowVolume",
         ClusterAction.RetainVolume => "RetainVolume",
         ClusterAction.ResumeVolume => "ResumeVolume",
+        ClusterAction.ForgetCluster => "ForgetCluster",
+        ClusterAction.InspectVolume => "InspectVolume",
+        ClusterAction.TakeCopy => "TakeCopy",
+        ClusterAction.AdoptPod => "AdoptPod",
         ClusterAction.DeleteVolume => "DeleteVolume",
         ClusterAction.CreatePod => "CreatePod",
         ClusterAction.OpenToClients => "OpenToClients",

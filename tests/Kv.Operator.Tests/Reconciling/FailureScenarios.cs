@@ -34,6 +34,9 @@ internal static class FailureScenarios
             harness.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-1"))),
         ("a foreign volume", ForeignAsync),
         ("volumes of a deleted cluster", ReappliedAsync),
+        ("restored objects", () => AfterAsync(1, Awhile, harness => new SimulatedBackupTool(harness).RestoreInPlace())),
+        ("restored volumes", () => AfterAsync(1, Awhile, harness =>
+            new SimulatedBackupTool(harness).CopyClaims("volume=", "volume=pv-1"))),
         ("no cert-manager", WithoutIssuerAsync),
         ("a seed in company", InCompanyAsync),
         ("an alien voter", () => AfterAsync(3, Awhile, harness =>

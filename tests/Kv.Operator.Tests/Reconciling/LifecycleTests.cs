@@ -46,7 +46,7 @@ public sealed class LifecycleTests : IDisposable
         await UntilAsync(() => _keys.Acknowledged.Count > 0);
         for (int change = 0; change < 10; change++)
         {
-            await ChangeAsync(random, change);
+            await (random.Next(8) == 0 ? RestoreObjectsAsync(random) : ChangeAsync(random, change));
             for (int steps = random.Next(12); steps > 0; steps--)
                 await StepAsync();
         }
@@ -104,6 +104,24 @@ public sealed class LifecycleTests : IDisposable
                     await DamageAsync(random, SimulatedMembers.HostOf(_world.Members.Members[random.Next(3)]));
                 break;
         }
+    }
+
+    /// <summary>A backup tool restores all objects without their UIDs, onto the same volumes or onto clones.</summary>
+    private async Task RestoreObjectsAsync(Random random)
+    {
+        await UntilAsync(_world.IsInDesiredState);
+        _world.Change(cluster => cluster.Spec.Storage.ResumeFrom = null);
+        var tool = new SimulatedBackupTool(_world) { OnClaimRestored = _keys.OnClaimRestored };
+        bool withStatus = random.Next(2) == 0;
+        if (random.Next(2) == 0)
+        {
+            tool.RestoreInPlace(withStatus);
+            return;
+        }
+
+        tool.RestoreCopy(withStatus);
+        string? original = _clusterId;
+        await UntilAsync(() => _clusterId != original && _world.IsInDesiredState());
     }
 
     private void ChangeSnapshots(Random random, string name)

@@ -19,6 +19,12 @@ internal sealed class SimulatedKeys(Harness world, SnapshotHarness backups)
 
     public int[] OnVolumeOf(string member) => _byClaimUid.GetValueOrDefault(world.ClaimOf(member)?.Uid() ?? "", []);
 
+    public void OnClaimRestored(string oldUid, string newUid)
+    {
+        if (_byClaimUid.TryGetValue(oldUid, out int[]? keys))
+            _byClaimUid[newUid] = keys;
+    }
+
     public void Tick()
     {
         foreach (string file in backups.Kept.Keys)

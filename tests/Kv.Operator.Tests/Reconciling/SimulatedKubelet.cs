@@ -26,6 +26,12 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     /// <summary>Names of pods and claims that are left exactly as they are.</summary>
     public HashSet<string> Frozen { get; } = [];
 
+    /// <summary>The last log entry that an inspection finds on a member's volume.</summary>
+    public Dictionary<string, (int Term, int Index)> LastEntries { get; } = [];
+
+    /// <summary>Whether the image has the command that inspects a volume.</summary>
+    public bool CanInspect { get; set; } = true;
+
     /// <summary>Takes down the node of a member: its pod turns unready and never ends.</summary>
     public void LoseNodeOf(string member)
     {
@@ -51,6 +57,8 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         {
             if (pod.DeletionTimestamp() is not null)
                 api.Remove<V1Pod>(pod.Name());
+            else if (pod.GetAnnotation(Kv.Operator.Api.Names.Inspects) is not null)
+                Inspect(pod.Name());
             else if (pod.GetAnnotation(Kv.Operator.Api.Names.ClusterUid) is not null)
                 Run(pod);
         }
@@ -64,6 +72,15 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
                 Provide(claim, user);
         }
     }
+
+    private void Inspect(string member) => api.Change<V1Pod>(member, pod =>
+    {
+        V1ContainerStateTerminated ended = CanInspect
+            ? new() { Message = members.Inspect(member, LastEntries.GetValueOrDefault(member)) }
+            : new() { ExitCode = 2, Message = "'data' is not a valid flag" };
+        pod.Status.Phase = CanInspect ? "Succeeded" : "Running";
+        pod.Status.ContainerStatuses = [new() { Name = "kv-node", State = new() { Terminated = ended } }];
+    });
 
     private void Run(V1Pod pod)
     {

@@ -16,6 +16,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
     private Dictionary<string, ulong> _data = []; // claim UID to the ID of the member whose data it holds
     private Dictionary<ulong, string> _views = []; // each member's view of the membership
     private readonly HashSet<string> _ran = []; // pods whose process has had data
+    private readonly HashSet<string> _copies = []; // claims whose data belongs to another cluster's member
     private HashSet<string> _etcds = []; // external etcd members
     private List<MemberListItem> _members = [];
     private ulong _nextId = 0xa0;
@@ -82,6 +83,25 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
 
     /// <summary>Silently erases a volume's data.</summary>
     public void Empty(string member) => _data.Remove(ClaimOf(member)?.Uid() ?? "");
+
+    /// <summary>Gives a restored claim the data of the one that it replaces.</summary>
+    public void CopyData(string fromClaim, string toClaim, bool isCopy)
+    {
+        if (_data.TryGetValue(fromClaim, out ulong id))
+            _data[toClaim] = id;
+        if (isCopy || _copies.Contains(fromClaim))
+            _copies.Add(toClaim);
+    }
+
+    /// <summary>The output of kv-node data inspect.</summary>
+    public string Inspect(string member, (int Term, int Index) last)
+    {
+        string space = _copies.Contains(ClaimOf(member)!.Uid()) ? "original" : "default";
+        return MemberOn(member) is null ? """{"empty":true}""" : $$"""
+            {"clusterId":"{{_clusterId:x}}","term":{{last.Term}},"index":{{last.Index}},"voters":{{VoterCount}},
+             "peerUrls":["http://{{member}}.demo-peers.{{space}}.svc.cluster.local:2380"]}
+            """;
+    }
 
     /// <summary>Allows a new cluster to form, with another ID.</summary>
     public void Abandon()
@@ -152,6 +172,13 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
     /// <returns>Whether the start succeeded.</returns>
     public bool Start(V1Pod pod, V1PersistentVolumeClaim claim)
     {
+        if (_copies.Remove(claim.Uid()))
+        {
+            Demand(pod.Spec.InitContainers is [{ Name: "detach" }], "a member that starts from a copy");
+            Demand(_data.Remove(claim.Uid()), "a new cluster from an empty copy");
+            Abandon();
+        }
+
         if (!_data.TryGetValue(claim.Uid(), out ulong id) && !TryStartEmpty(pod, claim, out id))
             return false;
 

@@ -16,6 +16,7 @@ namespace Kv.Operator.Tests.Scenarios;
 /// <summary>A KvCluster in a scenario, with helpers to change it, inject failures and observe it.</summary>
 internal sealed class ScenarioCluster : IAsyncDisposable
 {
+    private const int Continue = 18;
     private const int Stop = 19;
 
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(ScenarioFixture.IsForeign ? 200 : 50);
@@ -202,6 +203,13 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     public Task KillAsync(string member) => SignalAsync(member, SystemCalls.Kill);
 
     public Task SuspendAsync(string member) => SignalAsync(member, Stop);
+
+    public async Task WhileSuspendedAsync(string member, Func<Task> work)
+    {
+        await SuspendAsync(member);
+        await work();
+        await SignalAsync(member, Continue);
+    }
 
     /// <summary>The status of the member's own container, which need not be the first.</summary>
     public static V1ContainerStatus? NodeOf(V1Pod pod) =>

@@ -18,6 +18,7 @@ public static class ClusterPlan
         ("pause", LifecycleRules.Pause),
         ("specification", LifecycleRules.RefuseInvalid),
         ("add finalizer", FormationRules.TakeInHand),
+        ("restored objects", CopyRules.Prepare),
         ("foreign objects", FormationRules.RefuseForeignObjects),
         ("recovery", RecoveryRules.Recover),
         ("recall", FormationRules.Recall),

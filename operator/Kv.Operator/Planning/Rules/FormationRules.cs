@@ -18,22 +18,23 @@ public static class FormationRules
                 return resolution;
             if (member.Volume is { IsOurs: false })
             {
+                string choice = scene.HasFormed ? "" : $" To start from its data, set {ResumeRules.Field} to Copy.";
                 return new ClusterAction.Blocked(
                     Obstacle.ForeignObject,
                     $"The PersistentVolumeClaim for {member.Name} already exists and does not belong to this " +
-                    "cluster. Delete it if its data is not needed, or give the KvCluster another name.");
+                    $"cluster. Delete it if its data is not needed, or give the KvCluster another name.{choice}");
             }
 
-            if (member.Pod is { IsOurs: false })
-            {
-                return new ClusterAction.Blocked(
-                    Obstacle.ForeignObject,
-                    $"The Pod {member.Name} already exists and does not belong to this cluster. Delete the Pod.");
-            }
+            if (member.Pod is { IsOurs: false } pod)
+                return RefuseForeignPod(pod);
         }
 
         return null;
     }
+
+    internal static ClusterAction.Blocked RefuseForeignPod(ObservedPod pod) => new(
+        Obstacle.ForeignObject,
+        $"The Pod {pod.Member} already exists and does not belong to this cluster. Delete the Pod.");
 
     /// <summary>Rebuilds the record from the volumes if the status was lost, for example after a restore of Kubernetes'
     /// own etcd.</summary>
@@ -57,7 +58,8 @@ public static class FormationRules
             return Recall(scene, unknown);
 
         ObservedPod? stray = scene.Observed.Pods.FirstOrDefault(pod =>
-            pod is { IsOurs: true, IsTerminating: false } && scene.Observed.Record.Find(pod.Member) is null);
+            pod is { IsTerminating: false, IsBeingRestored: false } and ({ IsOurs: true } or { IsLeftOver: true }) &&
+            scene.Observed.Record.Find(pod.Member) is null);
         return stray is null
             ? RecallFromMembers(scene)
             : new ClusterAction.DeletePod(
@@ -84,7 +86,7 @@ public static class FormationRules
     {
         if (scene.HasFormed)
             return null;
-        if (scene.IsAdopting)
+        if (scene.IsAdopting && !scene.Observed.Volumes.Any(volume => volume.IsChosenCopy))
             return AdoptionRules.Begin(scene);
 
         if (scene.Members is not [{ } seed, ..])
@@ -104,13 +106,14 @@ public static class FormationRules
                 scene.Desired.MemberName(serial), serial, IsSeed: true, "It is the cluster's first member.");
         }
 
-        if (seed.Pod is null && scene.Observed.SnapshotProblem is { } problem)
+        bool isCopy = seed.Volume is { IsChosenCopy: true };
+        if (!isCopy && seed.Pod is null && scene.Observed.SnapshotProblem is { } problem)
             return new ClusterAction.Blocked(Obstacle.RestoreFailed, problem);
         if (seed.Volume is null)
             return new ClusterAction.CreateVolume(seed.Name, "This is the cluster's first member.");
         if (seed.Volume.IsTerminating)
             return ReattachRules.Unmount(scene, seed);
-        if (VolumeRules.CorrectClass(scene, seed) is { } correction)
+        if (!isCopy && VolumeRules.CorrectClass(scene, seed) is { } correction)
             return correction;
         if (seed.Pod is null)
         {
@@ -123,9 +126,10 @@ public static class FormationRules
 
         if (seed.Pod.Trouble == PodProblem.InitFailing)
         {
+            string task = isCopy ? "detach its copied data" : "restore the snapshot";
             return new ClusterAction.Blocked(
                 Obstacle.RestoreFailed,
-                $"{seed.Name} cannot restore the snapshot: {seed.Pod.ProblemText}.{VolumeRules.SuffixOf(scene, seed)}");
+                $"{seed.Name} cannot {task}: {seed.Pod.ProblemText}.{VolumeRules.SuffixOf(scene, seed)}");
         }
 
         return seed.Answer is null || scene.Observed.Members is null
@@ -152,8 +156,8 @@ public static class FormationRules
 
         if (!scene.HasFormed)
         {
-            return new ClusterAction.Join(
-                volume.Member, serial, IsSeed: true, "An unused volume already exists for it.");
+            string why = volume.IsChosenCopy ? "It has the copied data." : "An unused volume already exists for it.";
+            return new ClusterAction.Join(volume.Member, serial, IsSeed: true, why);
         }
 
         MemberPhase phase = volume.MarkedFor == 0 ? MemberPhase.Joining : MemberPhase.Ready;

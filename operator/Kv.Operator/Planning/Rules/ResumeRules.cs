@@ -1,14 +1,18 @@
 namespace Kv.Operator.Planning.Rules;
 
 /// <summary>Resumes a deleted cluster from its claims. The claims only change owner; the status is then rebuilt from
-/// them as if it had been lost. No member is forced, so Raft keeps a minority from serving outdated data.</summary>
+/// them as if it had been lost. No member is forced, so Raft keeps a minority from serving outdated data.
+/// Copied claims follow <see cref="CopyRules"/> instead.</summary>
 internal static class ResumeRules
 {
-    private const string Field = "spec.storage.resumeFrom";
+    internal const string Field = "spec.storage.resumeFrom";
 
     public static ClusterAction? Resume(PlanContext scene)
     {
         if (scene.HasFormed || scene.Members.Count > 0 || scene.Observed.Record.Recovery is not null)
+            return null;
+
+        if (scene.Observed.Volumes.Any(volume => volume.IsChosenCopy))
             return null;
 
         ObservedVolume[] marked =
@@ -21,16 +25,25 @@ internal static class ResumeRules
 
         // The first claim that changes owner records the choice, so a restarted operator completes the same one.
         if (marked.FirstOrDefault(volume => volume is { IsOurs: true, IsRetained: false }) is { } taken)
-            return TakeNext(usable, taken.MarkedFor);
+            return TakeNext(usable.Where(volume => volume.Origin != VolumeOrigin.Copy), taken.MarkedFor);
         if (scene.Desired.ResumeFrom is not 0 and var chosen)
         {
-            return (ClusterAction?)TakeNext(usable, chosen)
+            return Use(scene, usable, chosen)
                 ?? Ask($"{Field} names the cluster {chosen:x}, which has no usable volume.", usable);
         }
 
+        if (scene.Desired.TakesCopies && usable.Any(volume => volume.Origin == VolumeOrigin.Copy))
+            return CopyRules.Choose(scene, [.. usable.Where(volume => volume.Origin == VolumeOrigin.Copy)]);
+        if (scene.Desired.TakesCopies && usable.Length == 0)
+            return Ask($"{Field} is Copy, but no usable claim has a name such as data-{scene.Desired.Name}-0.", usable);
+
         if (old.Length == 0 || scene.Desired.IgnoresOldVolumes)
             return null;
-        return DoubtOf(scene, usable) is { } doubt ? Ask(doubt, usable) : TakeNext(usable, usable[0].MarkedFor);
+
+        // The cluster that was running when the backup was taken is meant, not those that it had set aside.
+        if (Array.Find(usable, volume => volume.IsRestoredWithSpec) is { } running)
+            usable = [.. usable.Where(volume => volume.MarkedFor == running.MarkedFor)];
+        return DoubtOf(scene, usable) is { } doubt ? Ask(doubt, usable) : Use(scene, usable, usable[0].MarkedFor);
     }
 
     /// <summary>Handles a joining member whose claim was left by a deleted KvCluster.</summary>
@@ -51,8 +64,11 @@ internal static class ResumeRules
             return "A deleted cluster of this name left only lost volumes or volumes of removed members.";
         if (usable.Any(volume => volume.MarkedFor != usable[0].MarkedFor))
             return "Several deleted clusters of this name left volumes.";
-        if (scene.Desired.HasBootstrap)
+        if (scene.Desired.HasBootstrap && !usable.Any(volume => volume.IsRestoredWithSpec))
             return "A deleted cluster of this name left volumes, but spec.bootstrap names another source of data.";
+
+        if (usable.Any(volume => volume.Origin == VolumeOrigin.Copy))
+            return null; // Their inspection shows how many voters there were.
 
         HashSet<string> voters = [.. usable.SelectMany(volume => volume.Voters)];
         Quorum quorum = voters.Count > 0
@@ -64,7 +80,15 @@ internal static class ResumeRules
                 "If it has no quorum after it resumes, recover it with the kvoperator.io/recover annotation.";
     }
 
-    private static ClusterAction.ResumeVolume? TakeNext(ObservedVolume[] usable, ulong clusterId) =>
+    private static ClusterAction? Use(PlanContext scene, ObservedVolume[] usable, ulong clusterId)
+    {
+        ObservedVolume[] volumes = [.. usable.Where(volume => volume.MarkedFor == clusterId)];
+        return volumes.All(volume => volume.Origin == VolumeOrigin.Here)
+            ? TakeNext(volumes, clusterId)
+            : CopyRules.Choose(scene, volumes);
+    }
+
+    private static ClusterAction.ResumeVolume? TakeNext(IEnumerable<ObservedVolume> usable, ulong clusterId) =>
         usable.FirstOrDefault(volume => volume.MarkedFor == clusterId) is { } next
             ? new ClusterAction.ResumeVolume(next.Member, next.Uid, $"It holds data of the cluster {clusterId:x}.")
             : null;

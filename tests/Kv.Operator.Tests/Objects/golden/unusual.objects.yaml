@@ -102,6 +102,8 @@ kind: PersistentVolumeClaim
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo

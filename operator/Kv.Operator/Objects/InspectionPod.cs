@@ -1,0 +1,72 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Objects;
+
+/// <summary>The pod that reads a restored volume without starting a member on it. It has the member's name and
+/// placement, and reports in its termination message.</summary>
+public static class InspectionPod
+{
+    private const string ResultFile = "/dev/termination-log";
+
+    public static V1Pod Build(ClusterLayout layout, string member, string claimUid)
+    {
+        V1Pod pod = MemberPod.Build(layout, member, PodStart.Resume, "", isServing: false);
+        pod.SetAnnotation(Names.Inspects, claimUid);
+        pod.Spec.RestartPolicy = "OnFailure";
+        pod.Spec.Subdomain = null;
+        pod.Spec.Volumes = [.. pod.Spec.Volumes!.Where(volume => volume.Secret is null)];
+        V1Container container = VolumePreparation.Tool(
+            pod,
+            MemberPod.Container,
+            ["data", "inspect", $"--data-dir={MemberPod.DataDirectory}", $"--result-file={ResultFile}"]);
+        container.TerminationMessagePath = ResultFile;
+        pod.Spec.Containers = [container];
+        return pod;
+    }
+
+    /// <returns>Null if this is not an inspection pod.</returns>
+    public static VolumeInspection? Read(V1Pod pod, ClusterLayout layout)
+    {
+        if (pod.GetAnnotation(Names.Inspects) is not { } claimUid)
+            return null;
+        V1ContainerStatus? status = pod.Status.ContainerStatuses?.FirstOrDefault(
+            container => container.Name == MemberPod.Container);
+        V1ContainerStateTerminated? ended = status?.State?.Terminated ?? status?.LastState?.Terminated;
+        var pending = new VolumeInspection(claimUid);
+        if (ended is null)
+            return pending;
+        if (ended.ExitCode != 0)
+            return pending with { Failure = $"exit code {ended.ExitCode}: {ContainerError.Of(ended.Message)}" };
+
+        try
+        {
+            JsonNode result = JsonNode.Parse(ended.Message ?? "") ?? throw new FormatException("It is null.");
+            return pending with { Contents = Parse(result, layout, pod.Name()) };
+        }
+        catch (Exception wrong) when (wrong is JsonException or InvalidOperationException or FormatException)
+        {
+            return pending with { Failure = "its result cannot be read" };
+        }
+    }
+
+    private static VolumeContents Parse(JsonNode result, ClusterLayout layout, string member)
+    {
+        if ((bool?)result["empty"] == true)
+            return new VolumeContents { Problem = "it is empty" };
+        if ((string?)result["damaged"] is { } cause)
+            return new VolumeContents { Problem = cause };
+        return new VolumeContents
+        {
+            ClusterId = (string?)result["clusterId"] ?? throw new FormatException("The cluster ID is missing."),
+            Term = (ulong?)result["term"] ?? 0,
+            Index = (ulong?)result["index"] ?? 0,
+            Voters = (int?)result["voters"] ?? 0,
+            HasOwnAddress = result["peerUrls"]?.AsArray()
+                .Any(url => layout.MemberAt((string?)url ?? "") == member) == true,
+        };
+    }
+}

@@ -1,0 +1,188 @@
+namespace Kv.Operator.Planning.Rules;
+
+/// <summary>Turns copied volumes into a cluster of their own.
+///
+/// Copies cannot simply be started. They hold the original's cluster ID and peer addresses. They were also taken at
+/// different moments, so two older ones could outvote a newer one that has applied more. The copy with the most recent
+/// log therefore becomes the first member of a new cluster. As in an election, a majority of the volumes guarantees
+/// that this log has every committed entry. The other copies are retained.</summary>
+internal static class CopyRules
+{
+    /// <summary>Stops or adopts the pods that a backup tool has restored, and completes the choice of a copy.</summary>
+    public static ClusterAction? Prepare(PlanContext scene) =>
+        AwaitRestore(scene) ?? StopPodsOnCopies(scene) ?? ForgetOriginal(scene) ?? RetainOtherCopies(scene) ??
+        EndInspections(scene) ?? AdoptPod(scene);
+
+    /// <summary>Inspects the volumes, then takes the most recent one.</summary>
+    /// <param name="volumes">The usable volumes of one cluster. At least one was not written here, or may not be.
+    /// </param>
+    public static ClusterAction Choose(PlanContext scene, ObservedVolume[] volumes)
+    {
+        if (volumes.Select(volume => StartInspection(scene, volume)).FirstOrDefault(each => each is not null) is { } go)
+            return go;
+
+        bool mayBeHere = volumes.All(volume => volume.Origin != VolumeOrigin.Copy);
+        var found = new List<(ObservedVolume Volume, VolumeContents Contents)>();
+        foreach (ObservedVolume volume in volumes)
+        {
+            ObservedPod pod = PodOf(scene, volume)!;
+            if (pod.Inspection!.Failure is { } failure)
+                return ReportFailure(scene, volume, failure, mayBeHere);
+            if (pod.Inspection.Contents is not { } contents)
+            {
+                string problem = pod.ProblemText.Length > 0 ? $" ({pod.ProblemText})" : "";
+                return scene.Wait($"pod {pod.Member} to inspect its restored volume{problem}");
+            }
+
+            found.Add((volume, contents));
+        }
+
+        var usable = found.Where(each => each.Contents.Problem is null).ToList();
+        if (usable.Count > 0 && mayBeHere && usable.All(each => each.Contents.HasOwnAddress))
+            return new ClusterAction.ResumeVolume(volumes[0].Member, volumes[0].Uid, "Its data was written here.");
+        if (DoubtOf(scene, found) is { } doubt)
+            return new ClusterAction.Blocked(Obstacle.ResumeUncertain, doubt);
+
+        ObservedVolume newest = usable.MaxBy(each => (each.Contents.Term, each.Contents.Index)).Volume;
+        return new ClusterAction.TakeCopy(
+            newest.Member,
+            newest.Uid,
+            newest.MarkedFor,
+            $"It is the most recent of {usable.Count} copied volumes. It becomes a new cluster with its own ID.")
+        {
+            EndsAdoption = scene.Desired.Adopts,
+        };
+    }
+
+    private static string? DoubtOf(PlanContext scene, List<(ObservedVolume Volume, VolumeContents Contents)> found)
+    {
+        VolumeContents[] usable = [.. found.Select(each => each.Contents).Where(each => each.Problem is null)];
+        string problems = string.Concat(found.Where(each => each.Contents.Problem is not null).Select(each =>
+            $" The volume of {each.Volume.Member} is unusable: {each.Contents.Problem!.TrimEnd('.')}."));
+        if (usable.Length == 0)
+        {
+            return $"No restored volume has usable data.{problems} Restore the claims again, or set " +
+                $"{ResumeRules.Field} to None to start without them.";
+        }
+
+        if (usable.Any(each => each.ClusterId != usable[0].ClusterId))
+        {
+            IEnumerable<string> ids = found.Where(each => each.Contents.Problem is null)
+                .Select(each => $"{each.Volume.Member} has {each.Contents.ClusterId}");
+            return $"The restored volumes hold different clusters: {string.Join(", ", ids)}. Delete the claims of " +
+                "all clusters but one.";
+        }
+
+        int voters = usable.MaxBy(each => (each.Term, each.Index))!.Voters;
+        bool wasChosen = found is [{ Volume.CopyOf: not 0 }];
+        return new Quorum(voters, usable.Length).Holds || wasChosen || IsChosen(scene)
+            ? null
+            : $"Only {usable.Length} of {voters} members' volumes were restored with usable data, so the latest " +
+                $"writes may be missing.{problems} Restore more of them, or set {ResumeRules.Field} to Copy to " +
+                "start from the most recent one.";
+    }
+
+    private static bool IsChosen(PlanContext scene) => scene.Desired.ResumeFrom != 0 || scene.Desired.TakesCopies;
+
+    /// <summary>An image without the command can still resume volumes, if the user confirms that they belong here.
+    /// </summary>
+    private static ClusterAction ReportFailure(PlanContext scene, ObservedVolume volume, string failure, bool mayBeHere)
+    {
+        if (mayBeHere && scene.Desired.ResumeFrom != 0)
+            return new ClusterAction.ResumeVolume(volume.Member, volume.Uid, $"{ResumeRules.Field} names its cluster.");
+        string choice = mayBeHere
+            ? $" If the volumes were written under this name and namespace, you can instead set {ResumeRules.Field} " +
+                $"to \"{volume.MarkedFor:x}\"."
+            : "";
+        return new ClusterAction.Blocked(
+            Obstacle.ResumeUncertain,
+            $"Pod {volume.Member} cannot inspect its restored volume ({failure.TrimEnd('.')}). Its image must have " +
+            $"the command kv-node data inspect.{choice}");
+    }
+
+    private static ClusterAction? StartInspection(PlanContext scene, ObservedVolume volume)
+    {
+        if (PodOf(scene, volume) is not { } pod)
+            return new ClusterAction.InspectVolume(volume.Member, volume.Uid, "It may be a copy.");
+        if (pod is { IsOurs: false, IsLeftOver: false })
+            return FormationRules.RefuseForeignPod(pod);
+        bool isCurrent = pod is { IsOurs: true, IsTerminating: false } && pod.Inspection?.ClaimUid == volume.Uid &&
+            (pod.Inspection.Contents is not null || (pod.Template == scene.Desired.Template && !pod.IsFinished));
+        return isCurrent ? null : Stop(scene, pod, "Its volume must be inspected first.");
+    }
+
+    /// <summary>Velero's file system backup fills a volume through its restored pod, so that pod must stay.</summary>
+    private static ClusterAction.Wait? AwaitRestore(PlanContext scene) =>
+        scene.Observed.Pods.FirstOrDefault(pod => pod is { IsBeingRestored: true, IsTerminating: false }) is { } pod &&
+        !scene.Quorum.Holds
+            ? scene.Wait($"the backup tool to restore the volume of {pod.Member}")
+            : null;
+
+    private static ClusterAction.DeletePod? StopPodsOnCopies(PlanContext scene) => scene.Observed.Volumes
+        .Where(volume => volume.Origin == VolumeOrigin.Copy)
+        .Select(volume => PodOf(scene, volume))
+        .FirstOrDefault(pod => pod is { IsTerminating: false, IsBeingRestored: false, Inspection: null } and
+            ({ IsOurs: true } or { IsLeftOver: true })) is { } running
+        ? new ClusterAction.DeletePod(
+            running.Member, running.Uid, running.Version, "Its volume is a copy with the identity of another member.")
+        : null;
+
+    /// <summary>A restored status, or one that has outlived all its volumes, describes the original.</summary>
+    private static ClusterAction.ForgetCluster? ForgetOriginal(PlanContext scene)
+    {
+        bool IsRestored(MemberContext member) =>
+            member.Volume is { IsStale: false, IsTerminating: false } volume &&
+            (volume.IsLeftOver || volume.Origin == VolumeOrigin.Copy) &&
+            volume.MarkedFor == scene.Observed.Record.ClusterId;
+        bool hasOwnData = scene.Observed.Volumes.Any(volume =>
+            volume is { IsOurs: true, IsRetained: false, IsLost: false, Origin: VolumeOrigin.Here, MarkedFor: not 0 });
+        bool isReplaced = scene is { HasFormed: true, Observed: { Members: null, Record.Recovery: null } } &&
+            !hasOwnData && scene.Members.Any(IsRestored);
+        return isReplaced
+            ? new ClusterAction.ForgetCluster("All volumes in the status were replaced by restored ones.")
+            : null;
+    }
+
+    private static ClusterAction.FenceVolume? RetainOtherCopies(PlanContext scene)
+    {
+        if (scene.Observed.Volumes.FirstOrDefault(volume => volume.IsChosenCopy) is not { } chosen)
+            return null;
+        ObservedVolume? other = scene.Observed.Volumes.FirstOrDefault(volume =>
+            volume is { IsLeftOver: true, IsStale: false, IsTerminating: false } &&
+            volume.MarkedFor == chosen.CopyOf && scene.Desired.SerialOf(volume.Member) >= 0);
+        return other is null
+            ? null
+            : new ClusterAction.FenceVolume(
+                other.Member, other.Uid, Recovery: 0, $"The new cluster starts from the volume of {chosen.Member}.");
+    }
+
+    private static ClusterAction? EndInspections(PlanContext scene)
+    {
+        bool isDecided = scene.Members.Count > 0 ||
+            scene.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: false });
+        ObservedPod? pod = scene.Observed.Pods.Where(pod => pod.Inspection is not null)
+            .OrderBy(pod => pod.IsTerminating).FirstOrDefault();
+
+        // A pod on a dead node never ends, and must not keep a cluster that has formed from being maintained.
+        return isDecided && pod is not null && !(pod.IsTerminating && scene.HasFormed)
+            ? Stop(scene, pod, "The inspection is over.")
+            : null;
+    }
+
+    /// <summary>A restored pod on its member's own volume keeps serving until a rolling restart replaces it.</summary>
+    private static ClusterAction? AdoptPod(PlanContext scene)
+    {
+        if (scene.Members.FirstOrDefault(member => member.Pod is { IsLeftOver: true }) is not { Pod: { } pod } member)
+            return null;
+        return member.HasData && scene.HasFormed && !pod.IsTerminating
+            ? new ClusterAction.AdoptPod(pod.Member, pod.Uid, "It was restored with its volume.")
+            : Stop(scene, pod, "It belongs to an earlier cluster of this name.");
+    }
+
+    private static ClusterAction Stop(PlanContext scene, ObservedPod pod, string why) => pod.IsTerminating
+        ? scene.Wait($"pod {pod.Member} to terminate")
+        : new ClusterAction.DeletePod(pod.Member, pod.Uid, pod.Version, why);
+
+    private static ObservedPod? PodOf(PlanContext scene, ObservedVolume volume) =>
+        scene.Observed.Pods.FirstOrDefault(pod => pod.Member == volume.Member);
+}

@@ -1,0 +1,59 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>Keeps two kinds of annotations on a cluster's claims: those that stop Argo CD from deleting them, and
+/// their <see cref="ClaimHome"/>. Neither affects a pod.</summary>
+internal sealed class ClaimKeeper(IKubernetesClient client)
+{
+    private const string MemoryKey = "refused claim annotations";
+
+    public async Task KeepAsync(
+        IClusterObjects objects, ClusterLayout layout, ReconcileState memory, CancellationToken stop)
+    {
+        foreach (V1PersistentVolumeClaim claim in await objects.VolumesOfAsync(layout.Namespace, layout.Name, stop))
+        {
+            string key = $"{MemoryKey} {claim.Name()}";
+            if (Annotate(layout, claim) is not { } changed ||
+                memory.Applied.GetValueOrDefault(key) == claim.ResourceVersion())
+            {
+                continue;
+            }
+
+            try
+            {
+                await client.PatchAsync(claim, changed, stop);
+            }
+            catch (KubernetesException refused)
+            {
+                // A policy or a broken webhook must not stop repairs. A refusal is retried when the claim changes.
+                if (refused.IsForbidden)
+                    memory.Applied[key] = claim.ResourceVersion();
+            }
+        }
+    }
+
+    /// <returns>Null if nothing needs to change.</returns>
+    private static V1PersistentVolumeClaim? Annotate(ClusterLayout layout, V1PersistentVolumeClaim claim)
+    {
+        if (!layout.IsNamedIn(claim) || !layout.IsMemberClaim(claim.Name()) || claim.DeletionTimestamp() is not null)
+            return null;
+        ObservedVolume volume = ClusterObserver.Read(claim, layout);
+        ClaimHome here = ClaimHome.Of(layout, claim);
+        bool needsHome = volume is { IsOurs: true, IsStale: false, MarkedFor: not 0, Origin: VolumeOrigin.Here } &&
+            ClaimHome.Read(claim) != here;
+        if (!needsHome && MemberVolume.IsProtected(claim))
+            return null;
+
+        V1PersistentVolumeClaim changed = KubernetesJson.Clone(claim);
+        MemberVolume.Protect(changed);
+        if (needsHome)
+            changed.SetAnnotation(Names.Home, here.ToString());
+        return changed;
+    }
+}

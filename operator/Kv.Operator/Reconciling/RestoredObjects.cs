@@ -1,0 +1,81 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Trust;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>Adopts the Secrets, Services and other objects that a backup tool has restored. They have the labels of a
+/// cluster of this name, but the UID of an earlier KvCluster and no owner.</summary>
+internal sealed class RestoredObjects(IKubernetesClient client)
+{
+    /// <returns>The kinds and names of the adopted objects.</returns>
+    public async Task<IReadOnlyList<string>> AdoptAsync(ClusterLayout layout, CancellationToken stop)
+    {
+        string[] leaves =
+        [
+            layout.PeerTlsSecret, layout.ClientTlsSecret, layout.UserTlsSecret,
+            .. layout.Users.Select(layout.TlsSecretOf),
+        ];
+        string[] secrets =
+        [
+            GeneratedLogins.OperatorSecret(layout), GeneratedLogins.SnapshotSecret(layout), .. leaves,
+            layout.AuthoritySecret,
+        ];
+        bool hasCertificates = layout.Spec.Tls is
+            { Client.Issuer: CertificateIssuer.CertManager } or { Peer.Issuer: CertificateIssuer.CertManager };
+
+        // The Services come last. While one is not adopted, the next pass repeats all of this.
+        return
+        [
+            .. await AdoptAsync<V1Secret>(layout, layout.Spec.Tls is null ? [] : secrets, stop),
+            .. await AdoptAsync<V1Certificate>(layout, hasCertificates ? leaves : [], stop),
+            .. await AdoptAsync<V1PodDisruptionBudget>(layout, [layout.Name], stop),
+            .. await AdoptAsync<V1NetworkPolicy>(layout, [layout.Name], stop),
+            .. await AdoptAsync<V1Service>(layout, [layout.PeerService, layout.ClientService], stop),
+        ];
+    }
+
+    /// <summary>Makes the cluster the owner of an object.</summary>
+    public static void Own(ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> entity)
+    {
+        entity.SetAnnotation(Names.ClusterUid, layout.Uid);
+        entity.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference()];
+    }
+
+    private async Task<List<string>> AdoptAsync<TEntity>(ClusterLayout layout, string[] names, CancellationToken stop)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
+    {
+        var adopted = new List<string>();
+        foreach (string name in names)
+        {
+            bool isAdopted = false;
+            await client.ModifyAsync<TEntity>(
+                name, layout.Namespace, entity => isAdopted = TryAdopt(layout, entity), stop);
+            if (isAdopted)
+                adopted.Add($"{EntityKind.Of<TEntity>().Kind} {name}");
+        }
+
+        return adopted;
+    }
+
+    private static bool TryAdopt(ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> entity)
+    {
+        // An object with another owner is in use, or is about to be deleted with that owner.
+        bool hasOtherOwner = entity.Metadata.OwnerReferences is { Count: > 0 } && !entity.IsOwnedBy(layout.Cluster);
+        if (!layout.IsNamedIn(entity) || entity.GetAnnotation(Names.ClusterUid) == layout.Uid || hasOtherOwner ||
+            entity.DeletionTimestamp() is not null)
+        {
+            return false;
+        }
+
+        Own(layout, entity);
+
+        // A manifest from Git usually lacks the last rotation request. Its absence is no new request.
+        if (entity is V1Secret && entity.Name() == layout.AuthoritySecret)
+            entity.SetAnnotation(Names.RotateAuthority, layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "");
+        return true;
+    }
+}

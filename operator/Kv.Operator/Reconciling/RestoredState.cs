@@ -1,0 +1,90 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>Adds to the planner's model whether a pod or claim was restored or copied by another tool.</summary>
+internal static class RestoredState
+{
+    /// <summary>Stands for the cluster ID of a claim that has none of the operator's annotations.</summary>
+    private const ulong UnknownCluster = ulong.MaxValue;
+
+    private const string VeleroLabel = "velero.io/restore-name";
+
+    public static ObservedPod Add(ObservedPod read, V1Pod pod, ClusterLayout layout) => read with
+    {
+        IsLeftOver = !read.IsOurs && layout.IsNamedIn(pod) && pod.GetLabel(Names.Member) == pod.Name(),
+        IsBeingRestored = !read.IsFinished && IsFilling(pod),
+        Inspection = InspectionPod.Read(pod, layout),
+    };
+
+    public static ObservedVolume Add(ObservedVolume read, V1PersistentVolumeClaim claim, ClusterLayout layout)
+    {
+        // A clone under another name has the labels and annotations of its source.
+        if (!layout.IsMemberClaim(claim.Name()))
+            return read with { IsOurs = false, IsLeftOver = false };
+
+        ulong copyOf = read.MarkedFor == 0 ? StatusRecord.ParseId(claim.GetAnnotation(Names.CopyOf)) : 0;
+        read = read with { CopyOf = copyOf };
+        if (read.IsLeftOver && copyOf != 0)
+            return AsCopy(read) with { MarkedFor = copyOf }; // Its KvCluster was deleted before it had formed.
+
+        ClaimHome here = ClaimHome.Of(layout, claim);
+        ClaimHome? home = ClaimHome.Read(claim);
+        if (!read.IsOurs && layout.Spec.Storage.ResumeFrom == StorageSpec.Copy && home?.HasSameStorage(here) != true)
+            return AsCopy(read) with { MarkedFor = UnknownCluster };
+        if (home is null)
+        {
+            bool isKnown = !read.IsLeftOver || read.MarkedFor == 0 || WasFormedHere(read, claim, layout);
+            return read with
+            {
+                Origin = isKnown ? VolumeOrigin.Here : VolumeOrigin.Unknown,
+                IsRestoredWithSpec = !read.IsRetained && claim.GetLabel(VeleroLabel) is not null,
+            };
+        }
+
+        read = read with
+        {
+            IsRestoredWithSpec = !read.IsRetained && home.Uid != here.Uid && home.Bootstrap == here.Bootstrap,
+        };
+        if (home.HasSameStorage(here))
+            return read;
+
+        // In a cluster that has formed, the copy stays its member's volume, so that the member is replaced.
+        bool staysOurs = read.IsOurs && (read.IsRetained || layout.Cluster.Status?.ClusterId is not null);
+        return staysOurs ? read with { Origin = VolumeOrigin.Copy } : AsCopy(read);
+    }
+
+    /// <summary>Whether Velero has yet to fill the pod's volume.</summary>
+    public static bool IsFilling(V1Pod pod) => (pod.Spec.InitContainers ?? []).Any(step => IsRestoring(pod, step.Name));
+
+    private static ObservedVolume AsCopy(ObservedVolume read) =>
+        read with { IsOurs = false, IsLeftOver = true, Origin = VolumeOrigin.Copy };
+
+    private static bool IsRestoring(V1Pod pod, string step) => step is "restore-wait" or "restic-wait" &&
+        pod.Status.InitContainerStatuses?.FirstOrDefault(status => status.Name == step)
+            is not { State.Terminated.ExitCode: 0 };
+
+    /// <summary>A cluster ID is a hash of the first member's peer URL and of the UID of the KvCluster that formed it.
+    /// That proves the origin of a claim without the home annotation, if it still has that UID.</summary>
+    private static bool WasFormedHere(ObservedVolume read, V1PersistentVolumeClaim claim, ClusterLayout layout)
+    {
+        const int FirstSerialMax = 64;
+        string token = claim.GetAnnotation(Names.ClusterUid);
+        return Enumerable.Range(0, FirstSerialMax).Any(serial =>
+            ClusterIdOf(layout.PeerUrlOf($"{layout.Name}-{serial}"), token) == read.MarkedFor);
+    }
+
+    private static ulong ClusterIdOf(string peerUrl, string token)
+    {
+#pragma warning disable CA5350 // etcd derives its IDs with SHA-1
+        byte[] member = SHA1.HashData(Encoding.UTF8.GetBytes(peerUrl + token));
+        return BinaryPrimitives.ReadUInt64BigEndian(SHA1.HashData(member.AsSpan(0, sizeof(ulong))));
+#pragma warning restore CA5350
+    }
+}

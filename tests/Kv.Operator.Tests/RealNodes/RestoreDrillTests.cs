@@ -1,0 +1,180 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Nodes;
+using Etcdserverpb;
+using Google.Protobuf;
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Members;
+using Kv.Operator.Tests.Scenarios;
+
+namespace Kv.Operator.Tests.RealNodes;
+
+/// <summary>Copies a running cluster, or restores its objects, as a backup tool does. <c>KV_DRILLS</c> repeats the
+/// drill.</summary>
+public abstract class RestoreDrill : RealNodeTest
+{
+    private const string Others = "secrets,services,poddisruptionbudgets";
+
+    /// <summary>An election takes about a second. A cluster without a quorum pauses for longer.</summary>
+    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(10);
+
+    private static int Drills =>
+        int.Parse(Environment.GetEnvironmentVariable("KV_DRILLS") ?? "1", CultureInfo.InvariantCulture);
+
+    private protected async Task DrillAsync(bool hasTls)
+    {
+        await using ScenarioCluster original = await StartAsync(Site, "store", hasTls);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1);
+        long start = Stopwatch.GetTimestamp();
+        for (int drill = 1; drill <= Drills; drill++)
+        {
+            await using var elsewhere = new ScenarioFixture();
+            await elsewhere.InitializeAsync();
+            RangeResponse before = await ReadAsync(original, revision: 0);
+            await BackupTool.CloneVolumesAsync(original, elsewhere, "store");
+            await BackupTool.RestoreAsync(elsewhere, await BackupTool.SaveAsync(original, $"{Others},pods"));
+
+            // Until the KvCluster is restored too, these pods run with the identities of the original's members.
+            await elsewhere.Kubectl.RunAsync(
+                "wait", "pods", "--all", "-n", elsewhere.Space, "--for=jsonpath={.status.phase}=Running",
+                "--timeout=120s");
+            await RestartLeaderAsync(original, load);
+            Task<ScenarioCluster> forming = StartAsync(elsewhere, "store", hasTls);
+            await RestartLeaderAsync(original, load);
+            await using ScenarioCluster copy = await forming;
+
+            await MustBeACopyAsync(copy, before);
+            TestContext.Current.TestOutputHelper!.WriteLine(
+                $"drill {drill}: {before.Kvs.Count} keys copied, {load.Acknowledged} writes acknowledged, " +
+                $"longest pause {load.LongestPauseSince(start).TotalSeconds:f1} s");
+        }
+
+        Assert.InRange(load.LongestPauseSince(start), TimeSpan.Zero, PauseMax);
+        await original.UntilReadyAsync();
+        await load.MustHoldAsync();
+    }
+
+    private protected async Task CloneUnderAnotherNameAsync()
+    {
+        await using ScenarioCluster original = await StartAsync(Site, "store", hasTls: false);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1);
+        RangeResponse before = await ReadAsync(original, revision: 0);
+
+        await BackupTool.CloneVolumesAsync(original, Site, "clone");
+        await using ScenarioCluster copy = await StartAsync(Site, "clone", hasTls: false);
+
+        await MustBeACopyAsync(copy, before);
+        await load.MustHoldAsync();
+    }
+
+    private protected async Task RestoreInPlaceAsync()
+    {
+        JsonObject[] claims, others;
+        RangeResponse before;
+        TlsCredentials? trust;
+        await using (ScenarioCluster first = await StartAsync(Site, "store", hasTls: true))
+        {
+            await using (await ScenarioLoad.StartAsync(first, seed: 1))
+                before = await ReadAsync(first, revision: 0);
+            trust = first.Trust;
+            others = await BackupTool.SaveAsync(first, $"{Others},pods");
+            claims = await BackupTool.SaveAsync(first, "persistentvolumeclaims");
+            foreach (JsonObject claim in claims)
+            {
+                var bound = await Site.Client.GetAsync<V1PersistentVolumeClaim>(BackupTool.NameOf(claim), Site.Space);
+                claim["spec"]!["volumeName"] = bound!.Spec.VolumeName;
+                await BackupTool.SetReclaimPolicyAsync(Site, bound.Spec.VolumeName!, "Retain");
+            }
+        }
+
+        await UntilAsync("all objects to be deleted", async () =>
+            (await KubectlAsync("get", $"{Others},pods,pvc", "-l", Names.Cluster, "-o", "name")).Trim().Length == 0);
+        foreach (JsonObject claim in claims)
+        {
+            string volume = (string)claim["spec"]!["volumeName"]!;
+            await BackupTool.SetReclaimPolicyAsync(Site, volume, "Retain", frees: true);
+            await BackupTool.RestoreAsync(Site, claim);
+            await BackupTool.UntilBoundAsync(Site, BackupTool.NameOf(claim));
+            await BackupTool.SetReclaimPolicyAsync(Site, volume, "Delete");
+        }
+
+        await BackupTool.RestoreAsync(Site, others);
+        await using ScenarioCluster restored = await StartAsync(Site, "store", hasTls: true);
+
+        Assert.Equal(trust, restored.Trust);
+        RangeResponse after = await ReadAsync(restored, before.Header.Revision);
+        Assert.Equal(before.Header.ClusterId, after.Header.ClusterId);
+        Assert.Equal(before.Kvs, after.Kvs);
+    }
+
+    private static async Task MustBeACopyAsync(ScenarioCluster copy, RangeResponse before)
+    {
+        RangeResponse copied = await ReadAsync(copy, before.Header.Revision);
+        Assert.NotEqual(before.Header.ClusterId, copied.Header.ClusterId);
+        Assert.NotEmpty(copied.Kvs);
+        Assert.Equal(before.Kvs, copied.Kvs);
+        Assert.All(await copy.Guard.ListAsync(), member => Assert.Contains(
+            $".{copy.Name}-peers.{copy.Site.Space}.", member.PeerUrl, StringComparison.Ordinal));
+    }
+
+    private static async Task<ScenarioCluster> StartAsync(ScenarioFixture site, string name, bool hasTls)
+    {
+        ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(site, name, spec => spec.Tls =
+            hasTls ? new TlsSpec { Client = new() { RequireClientCertificate = true }, Peer = new() } : null);
+        await cluster.UntilAsync("be ready", ScenarioCluster.IsReady);
+        if (hasTls)
+        {
+            V1Secret? secret = await site.Client.GetAsync<V1Secret>($"{name}-user-tls", site.Space);
+            string Text(string key) => Encoding.UTF8.GetString(secret!.Data![key]);
+            cluster.Trust = new TlsCredentials(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
+        }
+
+        return cluster;
+    }
+
+    private static async Task RestartLeaderAsync(ScenarioCluster cluster, ScenarioLoad load)
+    {
+        string leader = (await cluster.UntilReadyAsync()).Status.Leader!;
+        int restarts = ScenarioCluster.NodeOf(cluster.PodOf(leader))!.RestartCount;
+        await cluster.KillAsync(leader);
+        await cluster.UntilPodsAsync($"serve with {leader} again", pods => pods.Any(pod =>
+            pod.Name() == leader && ScenarioCluster.NodeOf(pod)?.RestartCount > restarts &&
+            ScenarioCluster.IsServing(pod)));
+        await load.MoreAsync(50, PauseMax);
+    }
+
+    private static Task<RangeResponse> ReadAsync(ScenarioCluster cluster, long revision)
+    {
+        var all = new RangeRequest
+        {
+            Key = ByteString.CopyFrom(0),
+            RangeEnd = ByteString.CopyFrom(0),
+            Revision = revision,
+        };
+        return cluster.AskAsync(member => new KV.KVClient(member).RangeAsync(all), ScenarioCluster.Patience);
+    }
+}
+
+// One class each, so that they run side by side.
+public sealed class PlainRestoreDrillTests : RestoreDrill
+{
+    [RealFact]
+    public Task A_copy_in_another_namespace_serves_its_keys_and_never_harms_the_original() => DrillAsync(hasTls: false);
+}
+
+public sealed class TlsRestoreDrillTests : RestoreDrill
+{
+    [RealFact]
+    public Task A_copy_in_another_namespace_serves_its_keys_and_never_harms_the_original() => DrillAsync(hasTls: true);
+}
+
+public sealed class RestoredObjectTests : RestoreDrill
+{
+    [RealFact]
+    public Task Volumes_cloned_under_another_name_become_a_cluster_of_their_own() => CloneUnderAnotherNameAsync();
+
+    [RealFact]
+    public Task Restored_objects_become_ready_with_their_CA_their_ID_and_their_keys() => RestoreInPlaceAsync();
+}
