@@ -31,6 +31,12 @@ public interface IPeerObserver
     {
     }
 
+    /// <summary>A request with this member ID was refused, because its process is not confirmed as that member.
+    /// Updates <c>kv_node_peer_claims_refused_total</c>.</summary>
+    void OnProcessRefused(NodeId from)
+    {
+    }
+
     /// <summary>Updates <c>active_peers</c> and, on a disconnect, <c>disconnected_peers_total</c>.</summary>
     void OnActive(NodeId peer, bool isActive)
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net.Http.Headers;
 using Kv.Primitives;
 using Kv.Raft;
 using Microsoft.AspNetCore.Http;
@@ -19,6 +20,17 @@ internal static class PeerHeaders
     /// add-learner entry. etcd does not.</summary>
     public const string LearnerLimit = "X-Learner-Limit";
 
+    /// <summary>The random ID of the sending process; see <see cref="ProcessClaims"/>. The response to a request with
+    /// this header has it too, together with <see cref="From"/>. etcd ignores it.</summary>
+    public const string Process = "X-Process-Id";
+
+    /// <summary>The sender's <see cref="PodName"/>, if it has one.</summary>
+    public const string Pod = "X-Pod-Name";
+
+    /// <summary>In the response to <c>GET /members</c>: the process confirmed for each member, as
+    /// <c>MEMBER=PROCESS,...</c>.</summary>
+    public const string ConfirmedProcesses = "X-Confirmed-Processes";
+
     /// <summary>The oldest cluster version that this server supports.</summary>
     public const string OldestCluster = "3.0.0";
 
@@ -33,6 +45,26 @@ internal static class PeerHeaders
     }
 
     public static string ToText(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
+
+    /// <summary>The value of a response header; empty if it is missing.</summary>
+    public static string Read(HttpResponseMessage response, string name) =>
+        response.Headers.NonValidated.TryGetValues(name, out HeaderStringValues values) ? values.ToString() : "";
+
+    public static string ToText(IEnumerable<(NodeId Member, string? Process)> confirmed) => string.Join(
+        ',', confirmed.Where(each => each.Process is not null).Select(each => $"{each.Member}={each.Process}"));
+
+    /// <summary>Parses <see cref="ConfirmedProcesses"/>, and skips malformed items.</summary>
+    public static Dictionary<NodeId, string> ParseConfirmed(string text)
+    {
+        var confirmed = new Dictionary<NodeId, string>();
+        foreach (string item in text.Split(',', StringSplitOptions.TrimEntries))
+        {
+            if (item.Split('=') is [string member, string process] && TryParseId(member, out NodeId id))
+                confirmed[id] = process;
+        }
+
+        return confirmed;
+    }
 
     /// <summary>Checks the sender's headers against this member's cluster ID and version.</summary>
     public static PeerCompatibility Check(IHeaderDictionary headers, ulong clusterId, PeerVersion own)

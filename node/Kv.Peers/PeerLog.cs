@@ -50,6 +50,13 @@ internal static partial class PeerLog
     public static partial void RejectedMismatchedStream(
         ILogger log, NodeId localMemberId, NodeId remotePeerIdFrom, string remotePeerIdStreamHandler);
 
+    [LoggerMessage(
+        LogLevel.Warning,
+        "refused a process that claims a member's ID; stop it if it runs on a copy of that member's data, otherwise "
+        + "check that the member's peer URL leads to it")]
+    public static partial void RefusedProcess(
+        ILogger log, NodeId localMemberId, NodeId remotePeerId, string remoteAddr, string error);
+
     [LoggerMessage(LogLevel.Warning, "request cluster ID mismatch")]
     public static partial void RejectedCluster(
         ILogger log, NodeId localMemberId, string localMemberClusterId, string remotePeerId, string remoteClusterId);

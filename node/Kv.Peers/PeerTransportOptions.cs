@@ -10,6 +10,16 @@ public sealed record PeerTransportOptions
     /// member yet can reply.</summary>
     public required IReadOnlyList<string> PeerUrls { get; init; }
 
+    /// <summary>Completes when this member accepts peer connections. Streams are not dialled before that, because a
+    /// peer calls back to confirm this process.</summary>
+    public Task Listening { get; init; } = Task.CompletedTask;
+
+    /// <summary>This process's <see cref="PodName"/>; empty if it has none.</summary>
+    public string Pod { get; init; } = "";
+
+    /// <summary>Whether a request is refused unless its process is confirmed as the member that it names.</summary>
+    public bool VerifiesProcesses { get; init; } = true;
+
     /// <summary>The connect timeout: one second plus the election timeout.</summary>
     public TimeSpan DialTimeout { get; init; } = TimeSpan.FromSeconds(2);
 

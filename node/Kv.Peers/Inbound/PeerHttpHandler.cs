@@ -13,7 +13,7 @@ namespace Kv.Peers.Inbound;
 /// GET  /raft/stream/message/ID      the stream of all other messages
 /// POST /raft/snapshot               a snapshot message followed by the page file
 ///      /raft/probing                liveness and the current time
-/// GET  /members                     the member list
+/// GET  /members                     the member list, and the confirmed processes
 /// POST /members/promote/ID          promote a learner
 /// GET  /members/hashkv              the hash of the store
 /// POST /leases, /leases/internal    renew a lease, query its TTL
@@ -21,6 +21,7 @@ namespace Kv.Peers.Inbound;
 /// </code></summary>
 internal sealed class PeerHttpHandler
 {
+    private readonly ProcessGate _gate;
     private readonly PeerStreamHandler _streams;
     private readonly PeerMessageHandler _messages;
     private readonly PeerSnapshotHandler _snapshots;
@@ -30,6 +31,7 @@ internal sealed class PeerHttpHandler
     public PeerHttpHandler(IPeerMember member, PeerTransport transport, ISnapshotSink snapshots, ILogger log)
     {
         var handshake = new Handshake(member, transport, log);
+        _gate = new ProcessGate(member, transport, log);
         _streams = new PeerStreamHandler(member, transport, handshake, log);
         _messages = new PeerMessageHandler(member, transport, handshake);
         _snapshots = new PeerSnapshotHandler(member, transport, snapshots, handshake, log);
@@ -56,7 +58,7 @@ internal sealed class PeerHttpHandler
         PlainResponse? answer;
         try
         {
-            answer = await FindAnswerAsync(call);
+            answer = await _gate.PassAsync(call, FindAnswerAsync);
         }
         catch (OperationCanceledException)
         {

@@ -36,6 +36,8 @@ internal sealed class Peer : IAsyncDisposable
             Task.Run(() => new RoundTripProbe(scope).RunAsync(_stopped)));
     }
 
+    public PeerScope Scope => _scope;
+
     public DateTimeOffset? ActiveSince => _scope.Status.ActiveSince;
 
     public void Send(Message message)

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
@@ -23,6 +24,11 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     private const int AnswerBytesMax = 1024 * 1024;
 
     private readonly HttpMessageInvoker _http = new(PeerHttp.CreateSockets(dialTimeout, tls));
+    private volatile PeerHttp? _identity;
+
+    /// <summary>Names this member and its process in all further forwarded requests. Call it once the member listens,
+    /// because the receiver calls back to confirm the process.</summary>
+    public void IdentifyAs(PeerTransport transport) => _identity = transport.Http;
 
     /// <summary>Tries the URLs in order and returns the first result, or null if there is none.</summary>
     /// <param name="patience">The timeout for each URL.</param>
@@ -75,14 +81,19 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     {
         using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/members");
         using HttpResponseMessage response = await SendAsync(request, cancelled);
-        byte[] body = await ReadAsync(response, cancelled);
-        if (!response.Headers.TryGetValues(PeerHeaders.ClusterId, out IEnumerable<string>? ids)
-            || !PeerHeaders.TryParseId(ids.First(), out NodeId cluster))
-        {
-            throw new HttpRequestException("the peer's response has no valid cluster ID");
-        }
+        PeerIdentity identity = await ReadIdentityAsync(response, cancelled);
+        return (identity.ClusterId, identity.Members);
+    }
 
-        return (cluster.Value, ParseMembers(body));
+    /// <summary>Asks which process answers at a URL now, and closes the connection afterwards.</summary>
+    /// <param name="process">This process's ID.</param>
+    internal async Task<PeerIdentity> GetIdentityAsync(Uri peer, string process, CancellationToken cancelled)
+    {
+        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/members");
+        request.Headers.Add(PeerHeaders.Process, process);
+        request.Headers.ConnectionClose = true;
+        using HttpResponseMessage response = await SendAsync(request, cancelled);
+        return await ReadIdentityAsync(response, cancelled);
     }
 
     public async Task<NodeVersions> GetVersionsAsync(Uri peer, CancellationToken cancelled)
@@ -115,7 +126,8 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     public async Task<PeerResult<PeerHash>> GetHashAsync(
         Uri peer, ulong clusterId, long revision, CancellationToken cancelled)
     {
-        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/members/hashkv");
+        using HttpRequestMessage request = Create(HttpMethod.Get, peer, "/members/hashkv");
+        request.Headers.Remove(PeerHeaders.ClusterId);
         request.Headers.TryAddWithoutValidation(PeerHeaders.ClusterId, PeerHeaders.ToText(clusterId));
         request.Content = new ByteArrayContent(
             Encoding.UTF8.GetBytes(new JsonObject { ["revision"] = revision }.ToJsonString()));
@@ -154,7 +166,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         Uri leader, ulong id, string token, CancellationToken cancelled)
     {
         string path = "/members/promote/" + id.ToString(CultureInfo.InvariantCulture);
-        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Post, leader, path);
+        using HttpRequestMessage request = Create(HttpMethod.Post, leader, path);
         if (token.Length > 0)
             request.Headers.TryAddWithoutValidation("Authorization", token);
         using HttpResponseMessage response = await _http.SendAsync(request, cancelled);
@@ -165,10 +177,26 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
 
     public void Dispose() => _http.Dispose();
 
+    private HttpRequestMessage Create(HttpMethod method, Uri peer, string path) =>
+        _identity?.Create(method, peer, path) ?? PeerHttp.CreateAnonymous(method, peer, path);
+
+    private static async Task<PeerIdentity> ReadIdentityAsync(HttpResponseMessage response, CancellationToken cancelled)
+    {
+        byte[] body = await ReadAsync(response, cancelled);
+        if (!PeerHeaders.TryParseId(PeerHeaders.Read(response, PeerHeaders.ClusterId), out NodeId cluster))
+            throw new HttpRequestException("the peer's response has no valid cluster ID");
+        return new PeerIdentity(
+            cluster.Value,
+            PeerHeaders.TryParseId(PeerHeaders.Read(response, PeerHeaders.From), out NodeId member) ? member : null,
+            PeerHeaders.Read(response, PeerHeaders.Process),
+            ParseMembers(body),
+            PeerHeaders.ParseConfirmed(PeerHeaders.Read(response, PeerHeaders.ConfirmedProcesses)));
+    }
+
     private async Task<(byte[]? Body, PeerResult<T> Refusal)> PostAsync<T>(
         Uri peer, string path, IMessage message, CancellationToken cancelled)
     {
-        using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Post, peer, path);
+        using HttpRequestMessage request = Create(HttpMethod.Post, peer, path);
         request.Content = new ByteArrayContent(message.ToByteArray());
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/protobuf");
         using HttpResponseMessage response = await _http.SendAsync(request, cancelled);
@@ -190,6 +218,10 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         HttpResponseMessage response, CancellationToken cancelled)
     {
         string error = await MapTruncationAsync(PeerResponseReader.ReadErrorAsync(response, cancelled));
+
+        // The peer has not confirmed this process. That is no answer to the request, so the caller may try again.
+        if (response.StatusCode == HttpStatusCode.Conflict)
+            throw new HttpRequestException(error);
         return PeerResult.Refuse<T>(
             (int)response.StatusCode, error.Length > 0 ? error : response.StatusCode.ToString());
     }
@@ -213,12 +245,19 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
 
     private static async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, CancellationToken cancelled)
     {
-        byte[] buffer = new byte[AnswerBytesMax];
-        await using Stream body = await response.Content.ReadAsStreamAsync(cancelled);
-        int length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancelled);
-        return length < buffer.Length
-            ? buffer[..length]
-            : throw new HttpRequestException("the peer's response is too large");
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(AnswerBytesMax);
+        try
+        {
+            await using Stream body = await response.Content.ReadAsStreamAsync(cancelled);
+            int length = await body.ReadAtLeastAsync(buffer, AnswerBytesMax, throwOnEndOfStream: false, cancelled);
+            return length < AnswerBytesMax
+                ? buffer[..length]
+                : throw new HttpRequestException("the peer's response is too large");
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
     }
 
     private static IReadOnlyList<ClusterMember> ParseMembers(byte[] json)

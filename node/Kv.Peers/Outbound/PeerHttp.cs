@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 
 namespace Kv.Peers.Outbound;
 
@@ -8,6 +9,7 @@ namespace Kv.Peers.Outbound;
 public sealed class PeerHttp : IDisposable
 {
     private const int TcpKeepAliveSeconds = 30;
+    private const int ProcessDigits = 32;
 
     private readonly HttpMessageInvoker _http;
     private readonly (string Name, string Value)[] _identity;
@@ -17,13 +19,19 @@ public sealed class PeerHttp : IDisposable
         _identity =
         [
             (PeerHeaders.From, member.Id.ToString()),
+            (PeerHeaders.Process, Process),
             (PeerHeaders.Version, member.Versions.Server),
             (PeerHeaders.MinClusterVersion, PeerHeaders.OldestCluster),
             (PeerHeaders.ClusterId, PeerHeaders.ToText(member.ClusterId)),
             (PeerHeaders.PeerUrls, string.Join(',', options.PeerUrls)),
         ];
+        if (options.Pod.Length > 0)
+            _identity = [.. _identity, (PeerHeaders.Pod, options.Pod)];
         _http = new HttpMessageInvoker(CreateSockets(options.DialTimeout, options.Tls));
     }
+
+    /// <summary>Tells this process from others that run on a copy of its data.</summary>
+    public string Process { get; } = RandomNumberGenerator.GetHexString(ProcessDigits, lowercase: true);
 
     /// <summary>Creates a request with this member's identity headers.</summary>
     public HttpRequestMessage Create(HttpMethod method, Uri peer, string path)

@@ -20,6 +20,9 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     private readonly TaskSet _closing = new();
     private readonly Lock _gate = new();
 
+    // Senders that are not in the member list, for their process guards.
+    private readonly Dictionary<NodeId, PeerScope> _unlisted = [];
+
     // Copy-on-write, so that sending needs no lock.
     private volatile Dictionary<NodeId, Peer> _peers = [];
     private volatile Dictionary<NodeId, Remote> _remotes = [];
@@ -34,6 +37,12 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     internal InboundMessageFilter Intake => _scope.Intake;
 
     internal PeerTransportOptions Options => _scope.Options;
+
+    internal PeerHttp Http => _scope.Http;
+
+    internal string Process => _scope.Http.Process;
+
+    internal IEnumerable<PeerScope> Peers => _peers.Values.Select(peer => peer.Scope);
 
     /// <summary>Never blocks or throws. A message that cannot be sent to a peer is dropped, counted and reported to
     /// Raft.</summary>
@@ -75,6 +84,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
             var scope = new PeerScope(id, urls, _scope);
             _peers = new Dictionary<NodeId, Peer>(_peers) { [id] = new Peer(scope, _snapshotSlots) };
             RemoveRemote(id);
+            _unlisted.Remove(id);
         }
 
         _scope.Options.Observer.OnKnown(id, isKnown: true);
@@ -154,6 +164,22 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
         }
 
         PeerLog.AddedRemote(_scope.Log, _scope.Member.Id, id, urls);
+    }
+
+    /// <summary>Returns the state of the member that a request names as its sender.</summary>
+    internal PeerScope FindClaimed(NodeId id, out bool isListed)
+    {
+        lock (_gate)
+        {
+            isListed = _peers.TryGetValue(id, out Peer? peer);
+            if (peer is not null)
+                return peer.Scope;
+            if (_unlisted.TryGetValue(id, out PeerScope? unlisted))
+                return unlisted;
+            if (_unlisted.Count >= _scope.Options.RemotesMax)
+                _unlisted.Clear();
+            return _unlisted[id] = new PeerScope(id, [], _scope);
+        }
     }
 
     /// <summary>Returns the sender for a stream that a peer has dialled, or null if the peer is unknown.</summary>

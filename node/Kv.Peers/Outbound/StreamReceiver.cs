@@ -24,6 +24,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         Justification = "Top of a task: whatever one connection leads to, the next may do better.")]
     public async Task RunAsync(CancellationToken stop)
     {
+        await peer.Options.Listening.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         peer.Transport.Watch.Add(this);
         while (!stop.IsCancellationRequested)
         {
@@ -61,6 +62,12 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         if (peer.Urls.Pick() is not { } url)
             return;
         using HttpResponseMessage response = await DialAsync(url, stop);
+        if (!peer.Guard.TryOpenStream(PeerHeaders.Read(response, PeerHeaders.Process)))
+        {
+            peer.Urls.Avoid(url);
+            throw new HttpRequestException(ProcessGuard.OtherIsLive);
+        }
+
         string end = "";
         peer.Status.SetUp(kind.Incoming);
         PeerLog.EstablishedStream(peer.Log, kind.Name, peer.Id);
@@ -74,6 +81,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         }
         finally
         {
+            peer.Guard.CloseStream();
             peer.Status.SetDown(kind.Incoming, end);
             if (!stop.IsCancellationRequested)
                 PeerLog.LostStream(peer.Log, kind.Name, peer.Id, end);

@@ -16,6 +16,10 @@ internal sealed class TransportScope(IPeerMember member, PeerTransportOptions op
 
     public PeerHttp Http { get; } = new(member, options);
 
+    /// <summary>Used only by <see cref="ProcessLookup"/>, so it has no idle connections to a process that has lost its
+    /// address.</summary>
+    public PeerClient Lookups { get; } = new(options.DialTimeout, options.Tls);
+
     public InboundMessageFilter Intake { get; } = new(member, options.Observer);
 
     public LinkMonitor Watch { get; } = new(options.ReadTimeout, options.Time);
@@ -33,12 +37,15 @@ internal sealed class TransportScope(IPeerMember member, PeerTransportOptions op
     {
         Watch.Dispose();
         Http.Dispose();
+        Lookups.Dispose();
     }
 }
 
 /// <summary>State shared by all connections to one peer.</summary>
 internal sealed class PeerScope(NodeId id, IEnumerable<string> urls, TransportScope transport)
 {
+    private static readonly TimeSpan RefusalLogInterval = TimeSpan.FromSeconds(10);
+
     public NodeId Id => id;
 
     public TransportScope Transport => transport;
@@ -50,6 +57,10 @@ internal sealed class PeerScope(NodeId id, IEnumerable<string> urls, TransportSc
     public UrlPicker Urls { get; } = new(urls);
 
     public PeerStatus Status { get; } = new(id, transport.Options.Observer, transport.Options.Time, transport.Log);
+
+    public ProcessGuard Guard { get; } = new(transport.Options.Time);
+
+    public LogThrottle RefusalLog { get; } = new(RefusalLogInterval, transport.Options.Time);
 
     /// <summary>A message to the peer was dropped or lost.</summary>
     public void OnLost()

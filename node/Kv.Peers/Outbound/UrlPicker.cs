@@ -9,6 +9,15 @@ internal sealed class UrlPicker
 
     public UrlPicker(IEnumerable<string> urls) => _urls = Parse(urls);
 
+    public Uri[] All
+    {
+        get
+        {
+            lock (_gate)
+                return _urls;
+        }
+    }
+
     /// <summary>Returns null if the peer has no usable URL.</summary>
     public Uri? Pick()
     {
@@ -36,6 +45,6 @@ internal sealed class UrlPicker
         }
     }
 
-    private static Uri[] Parse(IEnumerable<string> urls) =>
+    public static Uri[] Parse(IEnumerable<string> urls) =>
         [.. urls.Select(text => PeerUrl.TryParse(text, out Uri? url) ? url : null).OfType<Uri>()];
 }

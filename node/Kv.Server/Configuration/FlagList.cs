@@ -156,6 +156,9 @@ internal static class FlagList
         Switch("force-new-cluster", "false",
             "Restart as a single-member cluster and remove all other members. Use this only if they are permanently " +
             "lost."),
+        Switch("verify-peer-processes", "true",
+            "Refuse a process that claims a member's ID unless it answers at that member's peer URL. If this is off, " +
+            "a process on a copy of a member's data can make the cluster lose writes. Not an etcd flag."),
         Text("announced-version", ProductText.ServerVersion,
             "The etcd version that this member reports. Not an etcd flag."),
         Duration("downgrade-check-time", "5s",

@@ -23,6 +23,9 @@ public sealed record MemberSettings
     /// <summary>The etcd version reported to clients and peers.</summary>
     public required string AnnouncedVersion { get; init; }
 
+    /// <summary>Whether a peer's process must be confirmed at its peer URL.</summary>
+    public required bool VerifiesPeerProcesses { get; init; }
+
     /// <summary>Whether any client or metrics listener uses TLS.</summary>
     public bool ServesClientsByTls =>
         ListenClientUrls.Concat(ListenClientHttpUrls).Concat(ListenMetricsUrls).Any(url => url.IsTls);

@@ -58,6 +58,7 @@ internal static class SettingsBinder
         AdvertisePeerUrls = settings.Urls("initial-advertise-peer-urls"),
         AdvertiseClientUrls = settings.Urls("advertise-client-urls"),
         AnnouncedVersion = settings.Text("announced-version"),
+        VerifiesPeerProcesses = settings.Switch("verify-peer-processes"),
     };
 
     private static BootstrapSettings Bootstrap(Settings settings)

@@ -28,6 +28,10 @@ public sealed class PeerMetrics(MetricRegistry registry)
     public ScalarFamily<Counter> ReceiveFailures { get; } = registry.CounterFamily(
         "etcd_network_peer_received_failures_total", "Failures to receive a message from the peer.", From);
 
+    public ScalarFamily<Counter> ClaimsRefused { get; } = registry.CounterFamily(
+        "kv_node_peer_claims_refused_total",
+        "Requests refused because their process claims the peer's ID but is not confirmed at its peer URL.", From);
+
     public HistogramFamily RoundTrip { get; } = registry.HistogramFamily(
         "etcd_network_peer_round_trip_time_seconds", Buckets.RoundTrip, "Round-trip time to the peer.", To);
 

@@ -26,6 +26,8 @@ internal sealed class PeerObserver(NodeId self, PeerMetrics metrics) : IPeerObse
 
     public void OnReceiveFailed(NodeId from) => Find(from)?.ReceiveFailures.Increment();
 
+    public void OnProcessRefused(NodeId from) => Find(from)?.ClaimsRefused.Increment();
+
     public void OnActive(NodeId peer, bool isActive)
     {
         if (Find(peer) is not { } series)
@@ -63,6 +65,8 @@ internal sealed class PeerObserver(NodeId self, PeerMetrics metrics) : IPeerObse
         public Counter SendFailures => metrics.SendFailures.With(peer);
 
         public Counter ReceiveFailures => metrics.ReceiveFailures.With(peer);
+
+        public Counter ClaimsRefused => metrics.ClaimsRefused.With(peer);
 
         public Gauge Active => metrics.Active.With(self, peer);
 

@@ -138,7 +138,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
 
         services.Learner.Update();
         await peerSide.StartAsync(
-            services.ForPeers, opened.Joined?.Members ?? [], OnMembersChanged, _quotas.Peers, _stop.Token);
+            services.ForPeers, opened.Peers, opened.Joined?.Members ?? [], OnMembersChanged, _quotas.Peers,
+            _stop.Token);
         replicated.Start();
         Task firstTicks = new InitialTickAdvance(configuration.Timing, peerSide.Transport, inbox, TimeProvider.System)
             .RunAsync(_stop.Token);

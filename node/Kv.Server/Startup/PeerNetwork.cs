@@ -24,6 +24,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     private readonly PeerMember _self;
     private readonly PeerServer _server;
     private readonly NodeTls _tls;
+    private readonly TaskCompletionSource _listening = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public PeerNetwork(
         NodeConfiguration configuration,
@@ -53,6 +54,9 @@ internal sealed class PeerNetwork : IAsyncDisposable
         var options = new PeerTransportOptions
         {
             PeerUrls = [.. configuration.Member.AdvertisePeerUrls.Select(url => url.ToString())],
+            Listening = _listening.Task,
+            Pod = PodName.Find(),
+            VerifiesProcesses = configuration.Member.VerifiesPeerProcesses,
             DialTimeout = DialTimeout(configuration.Timing),
             Tls = tls.CallPeer,
             ReadTimeout = configuration.Timing.PeerRead,
@@ -81,6 +85,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     /// <exception cref="IOException">An address is already in use.</exception>
     public async Task StartAsync(
         PeerServices services,
+        PeerClient client,
         IReadOnlyList<ClusterMember> told,
         Action changed,
         ConnectionQuota quota,
@@ -98,6 +103,8 @@ internal sealed class PeerNetwork : IAsyncDisposable
             _configuration.Member.ListenPeerUrls
                 .Select(url => ListenEndPoints.Of(url, _tls.Peers) with { Quota = quota }),
             cancelled);
+        client.IdentifyAs(Transport);
+        _listening.SetResult();
     }
 
     /// <summary>Transfers leadership to the longest-connected voter before shutdown, so that the cluster need not wait

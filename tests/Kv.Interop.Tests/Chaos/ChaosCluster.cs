@@ -40,12 +40,19 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     public OutageMonitor OutageMonitor { get; private set; } = null!;
 
-    public static async Task<ChaosCluster> StartAsync(int seed, params string[] flags)
+    public static Task<ChaosCluster> StartAsync(int seed, params string[] flags) =>
+        StartAsync(seed, (chaos, settings) => chaos.PutBehindProxy(settings with { Extra = flags }));
+
+    /// <summary>Starts the members without proxies, which accept connections only from members.</summary>
+    public static Task<ChaosCluster> StartWithoutProxiesAsync(int seed) =>
+        StartAsync(seed, static (_, settings) => settings);
+
+    private static async Task<ChaosCluster> StartAsync(int seed, Func<ChaosCluster, NodeSettings, NodeSettings> adjust)
     {
         var chaos = new ChaosCluster();
         chaos.Members = await TestCluster.StartAsync(
             [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours],
-            settings => chaos.PutBehindProxy(settings with { Extra = flags }));
+            settings => adjust(chaos, settings));
         foreach (NodeProcess node in chaos.Members.Nodes.Values)
             chaos._probeClients.Add(new ApiClient(node.Url));
         chaos.OutageMonitor = new OutageMonitor(chaos._probeClients, chaos.TryPutAsync);

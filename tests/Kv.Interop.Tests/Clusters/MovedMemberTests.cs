@@ -1,3 +1,4 @@
+using Etcdserverpb;
 using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Clusters;
@@ -27,5 +28,22 @@ public sealed class MovedMemberTests
         await writer.MoreAsync(50, LoadMax);
         await writer.MustAllBeAtAsync(cluster.Nodes["m1"]);
         await cluster.MustAgreeAsync();
+    }
+
+    /// <summary>Until the update, the member cannot be told from a copy.</summary>
+    [Fact]
+    public async Task A_member_that_moves_before_its_update_joins_once_it_is_updated()
+    {
+        await using TestCluster cluster =
+            await TestCluster.StartAsync([NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours]);
+        NodeSettings moved = cluster.Nodes["m3"].Settings with { PeerAddress = Loopback.NextAddress() };
+        var update = new MemberUpdateRequest { ID = await cluster.IdOfAsync("m3"), PeerURLs = { moved.PeerUrl } };
+        await cluster.StopAsync("m3");
+        await using var member = NodeProcess.Launch(NodeProgram.Ours, moved);
+        Assert.True(await cluster.Nodes["m1"].WaitForOutputAsync("claims a member's ID", LoadMax));
+
+        await cluster.AskAsync<MemberUpdateResponse>("m1", "Cluster/MemberUpdate", update);
+
+        Assert.True(await member.WaitForOutputAsync("ready to serve client requests", LoadMax), member.Output);
     }
 }

@@ -5,10 +5,10 @@ using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Hostile;
 
-/// <summary>Invalid Raft messages with a forged sender. Any client that knows the cluster and member IDs can post them.
-/// </summary>
+/// <summary>Invalid Raft messages with a forged sender. Any client that knows the cluster, member and process IDs
+/// can post them.</summary>
 /// <param name="Term">The cluster's current term.</param>
-public sealed record ForgedPeerMessages(ulong Cluster, ulong Term, ulong Leader)
+public sealed record ForgedPeerMessages(ulong Cluster, ulong Term, ulong Leader, string Process)
 {
     private const int Propose = 2;
     private const int Append = 3;
@@ -47,7 +47,7 @@ public sealed record ForgedPeerMessages(ulong Cluster, ulong Term, ulong Leader)
     }
 
     /// <param name="length">A false Content-Length; null for the real one.</param>
-    private static async Task PostAsync(
+    private async Task PostAsync(
         NodeProcess node, string path, byte[] body, long? length, ulong cluster, ulong from)
     {
         string[] address = node.Settings.PeerAddress.Split(':');
@@ -56,7 +56,7 @@ public sealed record ForgedPeerMessages(ulong Cluster, ulong Term, ulong Leader)
         NetworkStream connection = client.GetStream();
         string head = $"POST {path} HTTP/1.1\r\nHost: x\r\nX-Server-From: {from:x}\r\nX-Server-Version: 3.7.1\r\n"
             + $"X-Min-Cluster-Version: 3.0.0\r\nX-Etcd-Cluster-Id: {cluster:x}\r\nConnection: close\r\n"
-            + $"Content-Length: {length ?? body.Length}\r\n\r\n";
+            + $"X-Process-Id: {Process}\r\nContent-Length: {length ?? body.Length}\r\n\r\n";
         try
         {
             await connection.WriteAsync(Encoding.ASCII.GetBytes(head));

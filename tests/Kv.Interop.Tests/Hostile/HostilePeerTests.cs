@@ -31,7 +31,8 @@ public sealed class HostilePeerTests
         foreach ((int at, NodeProcess node) in cluster.Nodes.Values.Index())
         {
             StatusResponse now = await cluster.StatusAsync(node.Settings.Name);
-            var lies = new ForgedPeerMessages(now.Header.ClusterId, now.RaftTerm, now.Leader);
+            string process = await ProcessOfAsync(cluster.Nodes.Values.ElementAt((at + 1) % ids.Length));
+            var lies = new ForgedPeerMessages(now.Header.ClusterId, now.RaftTerm, now.Leader, process);
             await lies.TellAsync(node, to: ids[at], from: ids[(at + 1) % ids.Length]);
             await writer.MoreAsync(Writes, Patience);
         }
@@ -59,7 +60,8 @@ public sealed class HostilePeerTests
             foreach (string kind in new[] { "message", "msgapp" })
             {
                 string path = $"/raft/stream/{kind}/{await cluster.IdOfAsync(name):x}";
-                recordings[path] = await RecordAsync(mad, path, await cluster.StatusAsync("m3"));
+                string process = await ProcessOfAsync(cluster.Nodes[name]);
+                recordings[path] = await RecordAsync(mad, path, process, await cluster.StatusAsync("m3"));
             }
         }
 
@@ -78,6 +80,13 @@ public sealed class HostilePeerTests
     private static Task<TestCluster> StartAsync() =>
         TestCluster.StartAsync([NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours]);
 
+    private static async Task<string> ProcessOfAsync(NodeProcess node)
+    {
+        using var client = new HttpClient { DefaultRequestHeaders = { { "X-Process-Id", "test" } } };
+        using HttpResponseMessage response = await client.GetAsync(new Uri($"{node.Settings.PeerUrl}/members"));
+        return response.Headers.GetValues("X-Process-Id").Single();
+    }
+
     private static async Task MustBeWellAsync(TestCluster cluster, SteadyWriter writer)
     {
         await writer.MoreAsync(Writes, Patience);
@@ -94,7 +103,8 @@ public sealed class HostilePeerTests
 
     /// <summary>Records a member's peer stream, including the response headers, until the real peer reconnects and
     /// takes it over.</summary>
-    private static async Task<byte[]> RecordAsync(NodeSettings settings, string path, StatusResponse status)
+    private static async Task<byte[]> RecordAsync(
+        NodeSettings settings, string path, string process, StatusResponse status)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(IPEndPoint.Parse(settings.PeerAddress));
@@ -102,7 +112,7 @@ public sealed class HostilePeerTests
         await connection.WriteAsync(Encoding.ASCII.GetBytes(
             $"GET {path} HTTP/1.1\r\nHost: x\r\nX-Server-From: {path.Split('/')[^1]}\r\nX-Server-Version: 3.7.1\r\n"
             + $"X-Min-Cluster-Version: 3.0.0\r\nX-Raft-To: {status.Header.MemberId:x}\r\n"
-            + $"X-Etcd-Cluster-Id: {status.Header.ClusterId:x}\r\n\r\n"));
+            + $"X-Process-Id: {process}\r\nX-Etcd-Cluster-Id: {status.Header.ClusterId:x}\r\n\r\n"));
         using var recorded = new MemoryStream();
         try
         {

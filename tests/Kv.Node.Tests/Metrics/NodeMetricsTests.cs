@@ -176,6 +176,7 @@ public sealed class NodeMetricsTests
         peers.OnSendFailed(peer);
         peers.OnReceived(peer, 1);
         peers.OnReceiveFailed(peer);
+        peers.OnProcessRefused(peer);
         peers.OnRoundTrip(peer, TimeSpan.Zero);
         peers.OnSnapshotSendBegan(peer);
         peers.OnSnapshotSendEnded(peer, isSuccess: true, TimeSpan.Zero);

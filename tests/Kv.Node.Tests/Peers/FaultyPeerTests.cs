@@ -90,7 +90,7 @@ public sealed class FaultyPeerTests
         var time = new ManualTime();
         await using PeerNode node = await PeerNode.StartAsync(
             Self.Value, options => options with { Time = time, ReadTimeout = TimeSpan.FromSeconds(9) });
-        node.Transport.AddPeer(Other, ["http://127.0.0.1:1"]);
+        node.AddEtcdPeer(Other);
         StreamKind kind = StreamKind.Find(name)!;
         using PeerDialer dialer = await PeerDialer.OpenStreamAsync(node, kind, Other);
         await PeerNode.UntilAsync(() => node.Transport.FindSender(Other, kind)!.IsAttached, "attached");
@@ -140,7 +140,7 @@ public sealed class FaultyPeerTests
     public async Task A_new_connection_replaces_the_existing_stream()
     {
         await using PeerNode node = await PeerNode.StartAsync(Self.Value);
-        node.Transport.AddPeer(Other, ["http://127.0.0.1:1"]);
+        node.AddEtcdPeer(Other);
         using PeerDialer first = await PeerDialer.OpenStreamAsync(node, StreamKind.Messages, Other);
         await PeerNode.UntilAsync(() => node.Transport.FindSender(Other, StreamKind.Messages)!.IsAttached, "attached");
         using PeerDialer second = await PeerDialer.OpenStreamAsync(node, StreamKind.Messages, Other);
@@ -157,7 +157,7 @@ public sealed class FaultyPeerTests
     public async Task Appends_fall_back_to_the_message_stream()
     {
         await using PeerNode node = await PeerNode.StartAsync(Self.Value);
-        node.Transport.AddPeer(Other, ["http://127.0.0.1:1"]);
+        node.AddEtcdPeer(Other);
         using PeerDialer dialer = await PeerDialer.OpenStreamAsync(node, StreamKind.Messages, Other);
         await PeerNode.UntilAsync(() => node.Transport.FindSender(Other, StreamKind.Messages)!.IsAttached, "attached");
 
@@ -177,7 +177,7 @@ public sealed class FaultyPeerTests
         await using PeerNode good = await PeerNode.StartAsync(3);
         PeerNode.Join(node, good);
         await PeerNode.UntilConnectedAsync(node, good);
-        node.Transport.AddPeer(Other, ["http://127.0.0.1:1"]);
+        node.AddEtcdPeer(Other);
         using PeerDialer deaf = await PeerDialer.OpenStreamAsync(node, StreamKind.Appends, Other);
         await PeerNode.UntilAsync(() => node.Transport.FindSender(Other, StreamKind.Appends)!.IsAttached, "attached");
 

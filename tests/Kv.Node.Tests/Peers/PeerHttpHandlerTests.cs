@@ -35,7 +35,7 @@ public sealed partial class PeerHttpHandlerTests : IAsyncLifetime
     {
         _node.Removed[new NodeId(Id("m4"))] = true;
         foreach (string name in new[] { "m2", "m3" })
-            _node.Transport.AddPeer(new NodeId(Id(name)), ["http://127.0.0.1:1"]);
+            _node.AddEtcdPeer(new NodeId(Id(name)));
         _node.Hash = revision => revision switch
         {
             20 => PeerResult.Of(new PeerHash(206, 2409974617, 5, 20)),

@@ -30,6 +30,7 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     private int _refused;
     private int _removals;
     private int _losses;
+    private int _refusedClaims;
 
     public PeerNode(ulong id, Func<PeerTransportOptions, PeerTransportOptions>? change = null)
     {
@@ -66,7 +67,7 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 
     public NodeVersions Versions { get; init; } = new("3.7.1", "3.7.0", "3.7.0");
 
-    public IReadOnlyList<ClusterMember> Members { get; init; } = [];
+    public IReadOnlyList<ClusterMember> Members { get; set; } = [];
 
     public ConcurrentDictionary<NodeId, bool> Removed { get; } = new();
 
@@ -88,6 +89,9 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 
     /// <summary>The number of times a peer became inactive.</summary>
     public int Losses => Volatile.Read(ref _losses);
+
+    /// <summary>The number of requests refused because of their process.</summary>
+    public int RefusedClaims => Volatile.Read(ref _refusedClaims);
 
     public long SentBytes => Volatile.Read(ref _sentBytes);
 
@@ -115,6 +119,13 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     {
         await _server!.DisposeAsync();
         _server = null;
+    }
+
+    /// <summary>Adds a peer that has answered without a process ID, as etcd does, and is unreachable now.</summary>
+    public void AddEtcdPeer(NodeId id)
+    {
+        Transport.AddPeer(id, ["http://127.0.0.1:1"]);
+        Assert.True(Transport.FindClaimed(id, out _).Guard.TryConfirm(ProcessClaims.Anonymous));
     }
 
     /// <summary>Makes each of them a peer of the others.</summary>
@@ -207,6 +218,8 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     void IPeerObserver.OnSent(NodeId to, long bytes) => Interlocked.Add(ref _sentBytes, bytes);
 
     void IPeerObserver.OnReceived(NodeId from, long bytes) => Interlocked.Add(ref _receivedBytes, bytes);
+
+    void IPeerObserver.OnProcessRefused(NodeId from) => Interlocked.Increment(ref _refusedClaims);
 
     void IPeerObserver.OnActive(NodeId peer, bool isActive)
     {

@@ -126,7 +126,7 @@ public sealed class TransportTests
         two.Transport.AddPeer(one.Id, ["http://127.0.0.1:1", "unix://nowhere", "no address at all", one.Url]);
         one.Transport.AddPeer(two.Id, ["http://127.0.0.1:1"]);
 
-        await PeerNode.UntilAsync(() => one.HasStreamsTo(two.Id), "streams dialled by two");
+        await PeerNode.UntilAsync(() => one.RefusedClaims > 0, "dialled by two");
         Assert.False(two.HasStreamsTo(one.Id));
 
         one.Transport.UpdatePeer(two.Id, [two.Url]);

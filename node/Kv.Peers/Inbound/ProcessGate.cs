@@ -1,0 +1,74 @@
+using Kv.Grpc;
+using Kv.Peers.Outbound;
+using Kv.Primitives;
+using Kv.Raft;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Peers.Inbound;
+
+/// <summary>Lets a request that names its sender through only if it comes from that member's process; see
+/// <see cref="ProcessClaims"/>. It protects against accidents, not attacks: the process IDs are not secret.</summary>
+internal sealed class ProcessGate(IPeerMember member, PeerTransport transport, ILogger log)
+{
+    /// <summary>Answers with <paramref name="route"/>, or refuses the request.</summary>
+    public async ValueTask<PlainResponse?> PassAsync(
+        PlainHttpCall call, Func<PlainHttpCall, ValueTask<PlainResponse?>> route)
+    {
+        string process = call.RequestHeaders[PeerHeaders.Process].ToString();
+        if (process != ProcessClaims.Anonymous)
+            Identify(call);
+        if (!transport.Options.VerifiesProcesses || FindSender(call) is not { } from)
+            return await route(call);
+
+        PeerScope peer = transport.FindClaimed(from, out bool isListed);
+        Action abort = call.Abort;
+        string pod = call.RequestHeaders[PeerHeaders.Pod].ToString();
+        Task<string?> LookUpAsync() => new ProcessLookup(peer, process, isListed, transport.Peers).RunAsync(pod);
+        if (await peer.Guard.EnterAsync(process, abort, LookUpAsync, call.Cancelled) is { } cause)
+            return Refuse(call, peer, cause);
+        try
+        {
+            return await route(call);
+        }
+        finally
+        {
+            peer.Guard.Leave(abort);
+        }
+    }
+
+    // Only senders with a process ID get these headers, so etcd sees the same responses as from etcd.
+    private void Identify(PlainHttpCall call)
+    {
+        call.ResponseHeaders[PeerHeaders.From] = member.Id.ToString();
+        call.ResponseHeaders[PeerHeaders.Process] = transport.Process;
+        if (call.Path == "/members")
+        {
+            call.ResponseHeaders[PeerHeaders.ConfirmedProcesses] = PeerHeaders.ToText(
+                transport.Peers.Select(peer => (peer.Id, peer.Guard.Confirmed)));
+        }
+    }
+
+    // The routes have their own answers for other clusters and for removed members.
+    private NodeId? FindSender(PlainHttpCall call)
+    {
+        string text = call.Path.StartsWith(PeerStreamHandler.Prefix, StringComparison.Ordinal)
+            ? call.Path[(call.Path.LastIndexOf('/') + 1)..]
+            : call.RequestHeaders[PeerHeaders.From].ToString();
+        bool isClaim = PeerHeaders.TryParseId(text, out NodeId from)
+            && call.RequestHeaders[PeerHeaders.ClusterId] == PeerHeaders.ToText(member.ClusterId)
+            && !member.IsRemoved(from);
+        return isClaim ? from : null;
+    }
+
+    // Not 403 or 410, which would tell the sender that the member was removed.
+    private PlainResponse Refuse(PlainHttpCall call, PeerScope peer, string cause)
+    {
+        transport.Options.Observer.OnProcessRefused(peer.Id);
+        if (peer.RefusalLog.TryPass())
+            PeerLog.RefusedProcess(log, member.Id, peer.Id, call.RemoteEndPoint?.ToString() ?? "", cause);
+        return PlainResponse.Refuse(StatusCodes.Status409Conflict, $"refused as a possible copy of {peer.Id}: {cause}")
+            .With(PeerHeaders.ClusterId, PeerHeaders.ToText(member.ClusterId))
+            .With(PeerHeaders.Version, member.Versions.Server);
+    }
+}

@@ -1,0 +1,19 @@
+namespace Kv.Peers;
+
+/// <summary>Limits a repeating log line to one per interval. Thread-safe.</summary>
+internal sealed class LogThrottle(TimeSpan interval, TimeProvider time)
+{
+    private readonly Lock _gate = new();
+    private long? _last;
+
+    public bool TryPass()
+    {
+        lock (_gate)
+        {
+            if (_last is { } last && time.GetElapsedTime(last) < interval)
+                return false;
+            _last = time.GetTimestamp();
+            return true;
+        }
+    }
+}
