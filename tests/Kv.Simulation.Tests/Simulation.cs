@@ -60,9 +60,11 @@ internal sealed class Simulation : IDisposable
     /// <summary>Runs the simulation for one seed.</summary>
     /// <exception cref="SimulationFailedException">The run failed. The message has the seed, the error and the end of
     /// the trace.</exception>
-    public static SimulationReport Run(int seed, int traceLines = 60)
+    public static SimulationReport Run(
+        int seed, int traceLines = 60, Func<SimulatedWorld, Cluster, IDisposable>? addFault = null)
     {
         using var simulation = new Simulation(seed);
+        using IDisposable? added = addFault?.Invoke(simulation._world, simulation._cluster);
         try
         {
             return simulation.Run();

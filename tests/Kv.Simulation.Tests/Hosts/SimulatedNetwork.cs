@@ -24,6 +24,9 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
 
     public IEnumerable<Link> Links => _links.Values;
 
+    /// <summary>Sees each message with its sender first. If it returns true, the message is not sent.</summary>
+    public Func<ulong, Message, bool>? Divert { get; set; }
+
     public INetwork PortOf(ulong id) => new Port(this, id);
 
     public void Connect(Host host) => _hosts.Add(host.Id, host);
@@ -71,6 +74,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
 
     private void Send(ulong from, Message message)
     {
+        if (Divert?.Invoke(from, message) == true)
+            return;
         ulong to = message.To.Value;
         if (message.Type == MessageType.Append)
             CountAppend(from, to);
