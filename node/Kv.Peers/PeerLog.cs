@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Peers;
 
 /// <summary>Log messages of the peer transport. Texts and fields match etcd's. Nothing is logged per Raft message, and
-/// an unreachable peer is logged only when it goes down and when it comes back.</summary>
+/// lines about a lasting fault are rate-limited.</summary>
 internal static partial class PeerLog
 {
     [LoggerMessage(LogLevel.Information, "added remote peer")]
@@ -36,6 +36,9 @@ internal static partial class PeerLog
 
     [LoggerMessage(LogLevel.Debug, "failed to dial remote peer")]
     public static partial void FailedToDial(ILogger log, string streamReaderType, NodeId remotePeerId, string error);
+
+    [LoggerMessage(LogLevel.Warning, "cannot connect to a peer; check that it runs and that its peer URL leads to it")]
+    public static partial void CannotConnect(ILogger log, NodeId remotePeerId, string remotePeerUrl, string error);
 
     [LoggerMessage(LogLevel.Information, "accepted a stream from a remote peer")]
     public static partial void AcceptedStream(ILogger log, string streamWriterType, NodeId remotePeerId);

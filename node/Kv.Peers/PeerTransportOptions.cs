@@ -27,7 +27,7 @@ public sealed record PeerTransportOptions
     /// time.</summary>
     public TimeSpan ReadTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a write to a stream may block.</summary>
+    /// <summary>How long data on a stream may wait without any of it reaching the peer.</summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The delay between attempts to connect to a peer.</summary>
@@ -36,7 +36,7 @@ public sealed record PeerTransportOptions
     /// <summary>How often the round trip to a peer is measured.</summary>
     public TimeSpan ProbeInterval { get; init; } = TimeSpan.FromSeconds(4);
 
-    /// <summary>The timeout for sending one message by POST. etcd has none.</summary>
+    /// <summary>The timeout for sending one message by POST, for every started 256 KiB. etcd has none.</summary>
     public TimeSpan PostTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How long a snapshot transfer may stall. etcd has no limit, and keeps the store's pages pinned while it

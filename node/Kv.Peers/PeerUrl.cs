@@ -34,6 +34,12 @@ public static class PeerUrl
             && Uri.TryCreate($"{(parsed.IsTls ? "https" : "http")}://{host}{UnixDomain}", UriKind.Absolute, out url);
     }
 
+    /// <summary>The URL as it was configured, for messages.</summary>
+    public static string ToText(Uri url) =>
+        Locate(new DnsEndPoint(url.Host, url.Port)).Address is UnixDomainSocketEndPoint file
+            ? $"{(url.Scheme == Uri.UriSchemeHttps ? "unixs" : "unix")}://{file}"
+            : url.GetLeftPart(UriPartial.Authority);
+
     /// <summary>Where to connect, and the host that the peer's certificate must name.</summary>
     public static (EndPoint Address, string Host) Locate(DnsEndPoint peer)
     {

@@ -23,6 +23,8 @@ internal static class CallPeer
         IHttpConnectionFeature? connection = features.Get<IHttpConnectionFeature>();
         if (connection?.RemoteIpAddress is not { } address)
             return "unknown";
+        if (address.IsIPv4MappedToIPv6)
+            address = address.MapToIPv4();
         string scheme = address.AddressFamily == AddressFamily.InterNetwork ? "ipv4" : "ipv6";
         return $"{scheme}:{new IPEndPoint(address, connection.RemotePort)}";
     }

@@ -1,7 +1,9 @@
+using System.Net.Sockets;
 using Kv.Grpc;
 using Kv.Peers.Outbound;
 using Kv.Primitives;
 using Kv.Raft;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
@@ -30,7 +32,9 @@ internal sealed class PeerStreamHandler(IPeerMember member, PeerTransport transp
         await call.ResponseBody.FlushAsync(call.Cancelled);
         try
         {
-            await sender!.ServeAsync(call.ResponseBody, call.Abort, call.Cancelled);
+            // An HTTP/2 connection also carries other streams, so its counters say nothing about this one.
+            Socket? socket = call.IsHttp2 ? null : call.Features.Get<IConnectionSocketFeature>()?.Socket;
+            await sender!.ServeAsync(call.ResponseBody, call.Abort, socket, call.Cancelled);
         }
         finally
         {

@@ -90,7 +90,7 @@ public sealed class PeerHttp : IDisposable
         CancellationToken cancelled)
     {
         (EndPoint address, string host) = PeerUrl.Locate(context.DnsEndPoint);
-        Stream plain = await ConnectAsync(address, cancelled);
+        var plain = new NetworkStream(await PeerConnector.ConnectAsync(address, cancelled), ownsSocket: true);
         if (tls is null || context.InitialRequestMessage.RequestUri!.Scheme != Uri.UriSchemeHttps)
             return plain;
         var secured = new SslStream(plain);
@@ -102,26 +102,6 @@ public sealed class PeerHttp : IDisposable
         catch
         {
             await secured.DisposeAsync();
-            throw;
-        }
-    }
-
-    // Adds TCP keep-alive to the default connect, so that an idle connection detects a peer that lost power.
-    private static async ValueTask<Stream> ConnectAsync(EndPoint peer, CancellationToken cancelled)
-    {
-        Socket socket = peer is UnixDomainSocketEndPoint
-            ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
-            : new Socket(SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            if (socket.ProtocolType == ProtocolType.Tcp)
-                ConfigureTcp(socket);
-            await socket.ConnectAsync(peer, cancelled);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
             throw;
         }
     }

@@ -11,6 +11,7 @@ namespace Kv.Peers.Outbound;
 internal sealed class PipelineSender(PeerScope peer)
 {
     private const string Path = "/raft";
+    private const int BytesPerTimeout = 256 * 1024;
 
     private static readonly MediaTypeHeaderValue ContentType = new("application/protobuf");
 
@@ -59,7 +60,7 @@ internal sealed class PipelineSender(PeerScope peer)
             request.Content = new ByteArrayContent(body);
             request.Content.Headers.ContentType = ContentType;
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-            patience.CancelAfter(peer.Options.PostTimeout);
+            patience.CancelAfter(peer.Options.PostTimeout * (1 + (body.Length / BytesPerTimeout)));
             using HttpResponseMessage response = await peer.Transport.Http.SendAsync(request, patience.Token);
             if (await PeerResponseReader.FindFaultAsync(response, peer, patience.Token) is { } fault)
                 throw new HttpRequestException(fault);

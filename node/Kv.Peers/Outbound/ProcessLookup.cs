@@ -89,11 +89,11 @@ internal sealed class ProcessLookup(PeerScope claimed, string process, bool isLi
             PeerIdentity found = await transport.Lookups.GetIdentityAsync(url, transport.Http.Process, patience.Token);
             return found.ClusterId == transport.Member.ClusterId && (found.Member ?? member) == member
                 ? new Answer(found, "")
-                : new Answer(null, $"{url.Authority} belongs to another member");
+                : new Answer(null, $"{PeerUrl.ToText(url)} belongs to another member");
         }
         catch (OperationCanceledException)
         {
-            return new Answer(null, $"{url.Authority} does not respond");
+            return new Answer(null, $"{PeerUrl.ToText(url)} does not respond");
         }
         catch (Exception fault) when (fault is HttpRequestException or ObjectDisposedException)
         {

@@ -14,10 +14,16 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
 {
     private const int BufferBytes = 64 * 1024;
 
+    // A restart, or members that start one after another, should not cause a warning.
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromSeconds(30);
+
+    private readonly LogThrottle _warnings = new(WarningInterval, peer.Options.Time);
     private readonly TimeProvider _time = peer.Options.Time;
     private readonly string _path = $"/raft/stream/{kind.Name}/{peer.Transport.Member.Id}";
     private PipeReader? _reading;
     private long _silentSince;
+    private long? _failingSince;
 
     /// <summary>Runs until stopped.</summary>
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
@@ -28,13 +34,17 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         peer.Transport.Watch.Add(this);
         while (!stop.IsCancellationRequested)
         {
+            Uri? url = peer.Urls.Pick();
             try
             {
-                await DialAndReceiveAsync(stop);
+                if (url is not null)
+                    await DialAndReceiveAsync(url, stop);
             }
             catch (Exception fault) when (IsNetworkError(fault))
             {
                 PeerLog.FailedToDial(peer.Log, kind.Name, peer.Id, fault.Message);
+                if (!stop.IsCancellationRequested)
+                    WarnIfLasting(url!, fault);
                 if (fault.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
                     peer.Transport.Member.ReportRefused(peer.Id);
             }
@@ -57,10 +67,21 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
             reading.CancelPendingRead();
     }
 
-    private async Task DialAndReceiveAsync(CancellationToken stop)
+    // Both streams fail alike, so only one reports it.
+    private void WarnIfLasting(Uri url, Exception fault)
     {
-        if (peer.Urls.Pick() is not { } url)
+        _failingSince ??= _time.GetTimestamp();
+        if (kind != StreamKind.Messages || _time.GetElapsedTime(_failingSince.Value) < QuietTime)
             return;
+        string cause = fault is OperationCanceledException
+            ? "the name lookup, the connection or the response timed out"
+            : fault.Message;
+        if (_warnings.TryPass())
+            PeerLog.CannotConnect(peer.Log, peer.Id, PeerUrl.ToText(url), cause);
+    }
+
+    private async Task DialAndReceiveAsync(Uri url, CancellationToken stop)
+    {
         using HttpResponseMessage response = await DialAsync(url, stop);
         if (!peer.Guard.TryOpenStream(PeerHeaders.Read(response, PeerHeaders.Process)))
         {
@@ -69,6 +90,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         }
 
         string end = "";
+        _failingSince = null;
         peer.Status.SetUp(kind.Incoming);
         PeerLog.EstablishedStream(peer.Log, kind.Name, peer.Id);
         try

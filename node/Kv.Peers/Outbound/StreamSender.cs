@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using Kv.Raft;
 
 namespace Kv.Peers.Outbound;
@@ -19,9 +20,9 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
     /// <summary>Serves a peer's connection until it ends. Any previous connection is closed, because the peer only
     /// reconnects if that one has failed.</summary>
     /// <param name="abort">Aborts the connection.</param>
-    public async Task ServeAsync(PipeWriter output, Action abort, CancellationToken disconnected)
+    public async Task ServeAsync(PipeWriter output, Action abort, Socket? socket, CancellationToken disconnected)
     {
-        var session = new StreamSession(peer, kind, abort);
+        var session = new StreamSession(peer, kind, abort, socket);
 
         // Register for timeout checks before any write, or a blocked write could hang forever.
         peer.Transport.Watch.Add(session);

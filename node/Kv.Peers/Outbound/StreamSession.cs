@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using Kv.Peers.Wire;
 using Kv.Raft;
 
@@ -7,7 +8,8 @@ namespace Kv.Peers.Outbound;
 /// <summary>One connection of an outgoing stream. It writes queued messages in batches and flushes once per batch.
 /// </summary>
 /// <param name="abort">Aborts the connection, which ends a blocked write.</param>
-internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abort) : IMonitoredLink
+/// <param name="socket">The connection's socket, if it is known.</param>
+internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abort, Socket? socket) : IMonitoredLink
 {
     // A large batch is flushed early after this many bytes.
     private const long UnflushedBytesMax = 256 * 1024;
@@ -17,6 +19,7 @@ internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abor
     private readonly TimeProvider _time = peer.Options.Time;
     private long _flushingSince;
     private long _unflushed;
+    private (ulong AcknowledgedBytes, long At) _progress = (0, peer.Options.Time.GetTimestamp());
     private int _ticks;
     private volatile string _reason = "the peer closed the stream";
 
@@ -66,12 +69,26 @@ internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abor
 
     public void OnTick()
     {
-        long since = Volatile.Read(ref _flushingSince);
         _ticks++;
-        if (since != 0 && _time.GetElapsedTime(since) > peer.Options.WriteTimeout)
+        if (IsStalled())
             Close("timed out writing to the peer");
         else if (_ticks % LinkMonitor.HeartbeatTicks == 0)
             _queue.AskHeartbeat();
+    }
+
+    // Whether data has waited for the write timeout without any of it being acknowledged. Closing such a stream lets
+    // messages take the POST route, which still works if only connections to this member are blocked.
+    private bool IsStalled()
+    {
+        long now = _time.GetTimestamp();
+        long flushing = Volatile.Read(ref _flushingSince);
+        var sent = SendProgress.Of(socket);
+        if (sent.AcknowledgedBytes != _progress.AcknowledgedBytes || (flushing == 0 && !sent.IsPending))
+            _progress = (sent.AcknowledgedBytes, now);
+
+        // Without the kernel's counters, the start of a flush is the only sign of progress.
+        long last = sent == default ? Math.Max(_progress.At, flushing) : _progress.At;
+        return _time.GetElapsedTime(last, now) > peer.Options.WriteTimeout;
     }
 
     private async ValueTask<bool> WriteAsync(PipeWriter output, ReadOnlyMemory<Message> batch)

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using Kv.Peers;
 using Kv.Peers.Outbound;
 using Kv.Primitives;
 using Kv.Replication;
@@ -14,6 +16,14 @@ internal static class ClusterJoin
 
     // The timeout for a new cluster is short, because its other members are usually not running yet.
     private static readonly TimeSpan NewClusterTimeout = TimeSpan.FromSeconds(1);
+
+    // How long a join is retried. The others may be restarting, or may not accept this member's new address yet.
+    private static readonly TimeSpan JoinPatience = TimeSpan.FromSeconds(30);
+
+    // How long a member may take to apply this member's addition. A wrong --initial-cluster is reported after this.
+    private static readonly TimeSpan AdditionPatience = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Runs the bootstrap checks. Returns the cluster to join, or null if the cluster is new.</summary>
     /// <exception cref="BootstrapException">The member cannot start with the given flags.</exception>
@@ -35,10 +45,7 @@ internal static class ClusterJoin
         NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
     {
         BootstrapSettings bootstrap = configuration.Bootstrap;
-        (ulong clusterId, IReadOnlyList<ClusterMember> members) =
-            await AskOthersAsync(configuration, peers, RequestTimeout, cancelled)
-            ?? throw new BootstrapException("cannot fetch cluster info from peer urls: could not retrieve cluster "
-                + "information from the given URLs");
+        (ulong clusterId, IReadOnlyList<ClusterMember> members) = await AwaitListAsync(configuration, peers, cancelled);
         if (members.Count != bootstrap.Members.Count)
         {
             throw new BootstrapException(
@@ -47,18 +54,68 @@ internal static class ClusterJoin
         }
 
         ClusterMember self = (await MatchAsync(bootstrap.Members, members, cancelled))[configuration.Member.Name];
-        await RequireCompatibleAsync(
-            configuration.Member.AnnouncedVersion, members.Where(member => member.Id != self.Id), peers, cancelled);
+        ClusterMember[] others = [.. members.Where(member => member.Id != self.Id)];
+        long start = Stopwatch.GetTimestamp();
+        while (!await TryCheckVersionsAsync(configuration.Member.AnnouncedVersion, others, peers, cancelled))
+        {
+            if (!await PauseAsync(start, JoinPatience, cancelled))
+                throw new BootstrapException("incompatible with current running cluster: no member reports a version");
+        }
+
         return new JoinedCluster(clusterId, self.Id, [.. members]);
     }
 
-    /// <summary>Requires that at least one member reports the cluster version, and that no reported version is too old
-    /// or too new for this member.</summary>
-    private static async Task RequireCompatibleAsync(
+    /// <summary>Asks until a member returns a list as long as --initial-cluster, or returns another list in the end.
+    /// </summary>
+    private static async Task<(ulong ClusterId, IReadOnlyList<ClusterMember> Members)> AwaitListAsync(
+        NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
+    {
+        string[] urls = [.. OtherUrls(configuration)];
+        (ulong, IReadOnlyList<ClusterMember> Members)? last = null;
+        string cause = "--initial-cluster names no other member";
+        long start = Stopwatch.GetTimestamp();
+        do
+        {
+            if (await PeerClient.TryEachUrlAsync(urls, RequestTimeout, AskAsync, cancelled) is { } found)
+                return found;
+        }
+        while (urls.Length > 0 && await PauseAsync(start, last is null ? JoinPatience : AdditionPatience, cancelled));
+        return last ?? throw new BootstrapException(
+            "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs: "
+            + cause);
+
+        async Task<(ulong, IReadOnlyList<ClusterMember>)?> AskAsync(Uri url, CancellationToken limit)
+        {
+            try
+            {
+                cause = $"{PeerUrl.ToText(url)} does not respond";
+                last = await peers.GetMembersAsync(url, limit);
+                return last.Value.Members.Count == configuration.Bootstrap.Members.Count ? last : null;
+            }
+            catch (HttpRequestException fault)
+            {
+                cause = fault.Message;
+                return null;
+            }
+        }
+    }
+
+    // Waits before the next attempt. Returns false if the time is up.
+    private static async Task<bool> PauseAsync(long start, TimeSpan patience, CancellationToken cancelled)
+    {
+        if (Stopwatch.GetElapsedTime(start) >= patience)
+            return false;
+        await Task.Delay(RetryInterval, TimeProvider.System, cancelled);
+        return true;
+    }
+
+    /// <summary>Requires that no reported cluster version is too old or too new for this member. Returns false if no
+    /// member reports one.</summary>
+    private static async Task<bool> TryCheckVersionsAsync(
         string announced, IEnumerable<ClusterMember> others, PeerClient peers, CancellationToken cancelled)
     {
         if (!PeerVersion.TryParse(announced, out PeerVersion own))
-            return;
+            return true;
         bool isSaid = false;
         foreach (ClusterMember member in others)
         {
@@ -73,8 +130,7 @@ internal static class ClusterJoin
                 throw new BootstrapException("incompatible with current running cluster");
         }
 
-        if (!isSaid)
-            throw new BootstrapException("incompatible with current running cluster");
+        return isSaid;
     }
 
     // Whether a downgrade to the previous minor version is enabled.
@@ -93,7 +149,7 @@ internal static class ClusterJoin
     {
         if (configuration.Bootstrap.Members.Count < 2)
             return;
-        if (await AskOthersAsync(configuration, peers, NewClusterTimeout, cancelled) is not { } found)
+        if (await AskOthersAsync(configuration, peers, cancelled) is not { } found)
             return;
 
         // The ID depends on the token. With another token this is another cluster, even if the URLs are the same.
@@ -104,14 +160,17 @@ internal static class ClusterJoin
     }
 
     private static Task<(ulong ClusterId, IReadOnlyList<ClusterMember> Members)?> AskOthersAsync(
-        NodeConfiguration configuration, PeerClient peers, TimeSpan patience, CancellationToken cancelled)
-    {
-        InitialMember own = Own(configuration);
-        IEnumerable<string> urls = configuration.Bootstrap.Members
-            .Where(member => member != own).SelectMany(member => member.PeerUrls).Select(url => url.ToString());
-        return PeerClient.TryEachUrlAsync<(ulong, IReadOnlyList<ClusterMember>)>(
-            urls, patience, async (url, limit) => await peers.GetMembersAsync(url, limit), cancelled);
-    }
+        NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled) =>
+        PeerClient.TryEachUrlAsync<(ulong, IReadOnlyList<ClusterMember>)>(
+            OtherUrls(configuration),
+            NewClusterTimeout,
+            async (url, limit) => await peers.GetMembersAsync(url, limit),
+            cancelled);
+
+    private static IEnumerable<string> OtherUrls(NodeConfiguration configuration) => configuration.Bootstrap.Members
+        .Where(member => member != Own(configuration))
+        .SelectMany(member => member.PeerUrls)
+        .Select(url => url.ToString());
 
     /// <summary>Pairs each name in --initial-cluster with one member of the cluster, by peer URLs: a member that has
     /// not started yet has no name in the cluster.</summary>

@@ -27,6 +27,12 @@ internal static class ListenEndPoints
         if (url.IsUnix)
             return new UnixDomainSocketEndPoint(url.Host);
         IPAddress address = url.Host == Localhost ? IPAddress.Loopback : IPAddress.Parse(url.Host);
-        return new IPEndPoint(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address, url.Port);
+        if (address.IsIPv4MappedToIPv6)
+            address = address.MapToIPv4();
+
+        // As in Go, either wildcard means all addresses of both families.
+        if (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
+            address = Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+        return new IPEndPoint(address, url.Port);
     }
 }
