@@ -14,8 +14,10 @@ public sealed class TrustAnchors
     private const string ServerUse = "1.3.6.1.5.5.7.3.1";
     private const string ClientUse = "1.3.6.1.5.5.7.3.2";
     private const string AnyUse = "2.5.29.37.0";
+    private const string NameConstraints = "2.5.29.30";
     private const int FirstVersionWithExtensions = 3;
     private const string Unknown = "x509: certificate signed by unknown authority";
+    private const string Expired = "x509: certificate has expired or is not yet valid";
 
     // Signature algorithms with broken hashes. An attacker who can produce MD5 or SHA-1 collisions can forge
     // certificates.
@@ -27,14 +29,12 @@ public sealed class TrustAnchors
 
     private readonly X509Certificate2Collection _certificates;
     private readonly HashSet<string> _hashes;
-    private readonly bool _hasNamesakes;
 
     public TrustAnchors(X509Certificate2Collection certificates)
     {
         ArgumentNullException.ThrowIfNull(certificates);
         _certificates = certificates;
         _hashes = [.. certificates.Select(Hash)];
-        _hasNamesakes = certificates.DistinctBy(each => each.Subject).Count() < certificates.Count;
     }
 
     /// <exception cref="CryptographicException">The PEM text contains an invalid certificate.</exception>
@@ -59,7 +59,7 @@ public sealed class TrustAnchors
         ArgumentNullException.ThrowIfNull(certificate);
         ArgumentNullException.ThrowIfNull(chain);
         string? fault = FindFaultIn(chain, certificate, use);
-        bool isTrusted = fault is null || (_hasNamesakes && IsTrustedByOne(certificate, chain, use));
+        bool isTrusted = fault is null || IsTrustedByOne(certificate, chain.ChainPolicy.ExtraStore, use);
         return isTrusted ? null : fault;
     }
 
@@ -75,20 +75,48 @@ public sealed class TrustAnchors
         return policy;
     }
 
-    // During a CA key rotation, two anchors have the same name. If the certificate does not identify the signing key,
-    // the chain builder tries only one of them, so try each anchor separately.
-    private bool IsTrustedByOne(X509Certificate2 certificate, X509Chain chain, CertificateUse use)
+    // The chain builder tries only one path, and Go tries all. There are several if two anchors have the same name,
+    // as during a key rotation, or if the peer sends another issue of an anchor. So try each anchor separately.
+    private bool IsTrustedByOne(X509Certificate2 certificate, X509Certificate2Collection sent, CertificateUse use)
     {
-        foreach (X509Certificate2 anchor in _certificates)
+        HashSet<string> issuers = [certificate.Issuer, .. sent.Select(each => each.Issuer)];
+        foreach (X509Certificate2 anchor in _certificates.Where(each => issuers.Contains(each.Subject)))
         {
             using var tried = new X509Chain { ChainPolicy = PolicyOf([anchor]) };
-            tried.ChainPolicy.ExtraStore.AddRange(chain.ChainPolicy.ExtraStore);
+            tried.ChainPolicy.ExtraStore.AddRange(sent.Where(each => !IsIssueOf(anchor, each)).ToArray());
             tried.Build(certificate);
-            if (FindFaultIn(tried, certificate, use) is null)
+            if (FindFaultIn(tried, certificate, use) is null || IsNamesakeIssuedBy(anchor, certificate, tried, use))
                 return true;
         }
 
         return false;
+    }
+
+    private static bool IsIssueOf(X509Certificate2 anchor, X509Certificate2 other) =>
+        other.Subject == anchor.Subject && other.GetPublicKey().AsSpan().SequenceEqual(anchor.GetPublicKey());
+
+    // OpenSSL takes a certificate for self-signed if it has its CA's subject and no authority key ID, and does not look
+    // for the issuer. So the two are checked separately. Name constraints cannot be checked that way.
+    private static bool IsNamesakeIssuedBy(
+        X509Certificate2 anchor, X509Certificate2 certificate, X509Chain chain, CertificateUse use)
+    {
+        if (certificate.Subject != anchor.Subject || certificate.Issuer != anchor.Subject
+            || anchor.Extensions[NameConstraints] is not null || chain.ChainElements.Count != 1
+            || !CertificateSignature.IsBy(anchor, certificate))
+        {
+            return false;
+        }
+
+        using var ofAnchor = new X509Chain { ChainPolicy = PolicyOf([anchor]) };
+        ofAnchor.Build(anchor);
+        X509ChainStatus[] statuses =
+        [
+            .. chain.ChainElements[0].ChainElementStatus
+                .Where(each => each.Status != X509ChainStatusFlags.NotSignatureValid),
+            .. ofAnchor.ChainElements[0].ChainElementStatus,
+        ];
+        return (FaultOf(statuses) ?? FaultIn(certificate, use) ?? FaultIn(anchor, use) ?? FaultOfIssuer(anchor))
+            is null;
     }
 
     private string? FindFaultIn(X509Chain chain, X509Certificate2 certificate, CertificateUse use)
@@ -123,7 +151,7 @@ public sealed class TrustAnchors
         {
             X509ChainStatusFlags left = status.Status & ~Passed;
             if ((left & X509ChainStatusFlags.NotTimeValid) != 0)
-                return "x509: certificate has expired or is not yet valid";
+                return Expired;
             if ((left & X509ChainStatusFlags.NotSignatureValid) != 0)
                 return Unknown;
             if (left != X509ChainStatusFlags.NoError)
@@ -135,6 +163,11 @@ public sealed class TrustAnchors
 
     private static string? FaultIn(X509Certificate2 certificate, CertificateUse use)
     {
+        // OpenSSL does not check the dates of an intermediate CA that ends the chain.
+        DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
+        if (now < certificate.NotBefore.ToUniversalTime() || now > certificate.NotAfter.ToUniversalTime())
+            return Expired;
+
         string wanted = use == CertificateUse.Serving ? ServerUse : ClientUse;
         foreach (X509EnhancedKeyUsageExtension uses in certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>())
         {

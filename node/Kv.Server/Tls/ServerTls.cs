@@ -69,7 +69,7 @@ internal sealed class ServerTls(
     {
         if (!files.ChecksAddresses || tls.RemoteCertificate is not X509Certificate2 certificate)
             return;
-        if (await AddressCheck.FindFaultAsync(certificate, remote, cancelled) is { } fault)
+        if (await AddressCheck.Default.FindFaultAsync(certificate, remote, cancelled) is { } fault)
             throw new CertificateRefusedException(fault, certificate);
     }
 }

@@ -20,7 +20,7 @@ public sealed class ClientTlsTests
     private static readonly string[] Peers =
         ["--peer-client-cert-auth", "--peer-trusted-ca-file", "ca.crt", "--peer-skip-client-san-verification"];
 
-    private static readonly GrpcServerOptions Welcomes = new()
+    internal static readonly GrpcServerOptions Welcomes = new()
     {
         PlainHttp = call => call.WriteAsync(200, "text/plain", "welcome"),
     };

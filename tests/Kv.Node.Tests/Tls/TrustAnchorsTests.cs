@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Grpc.Tls;
 using Kv.Testing;
@@ -30,6 +31,40 @@ public sealed class TrustAnchorsTests
         Assert.Null(Judge(leaf, [Inter]));
         Assert.Null(Judge(leaf, [Inter], sent: [Inter, Root]));
         Assert.Null(Judge(leaf.Certificate, [leaf.Certificate], []));
+    }
+
+    [Fact]
+    public void An_anchor_is_found_if_the_peer_sends_another_issue_of_it()
+    {
+        using ECDsa key = Inter.Certificate.GetECDsaPrivateKey()!;
+        var request = new CertificateRequest(Inter.Certificate.SubjectName, key, HashAlgorithmName.SHA256);
+        foreach (X509Extension extension in Inter.Certificate.Extensions)
+            request.CertificateExtensions.Add(extension);
+        using X509Certificate2 again =
+            request.Create(Root.Certificate, Root.Certificate.NotBefore, Root.Certificate.NotAfter, [1]);
+
+        Assert.Null(Judge(Inter.Issue("leaf").Certificate, [Inter.Certificate], [again]));
+        Assert.Null(Judge(Inter.Issue("leaf").Certificate, [again], [Inter.Certificate]));
+    }
+
+    /// <summary>Test certificates have no authority key ID, so these look self-signed.</summary>
+    [Fact]
+    public void A_certificate_may_have_the_subject_of_its_authority()
+    {
+        var over = new TestCertificateOptions { End = TimeSpan.FromMinutes(-1) };
+        var past = new TestAuthority("root", over with { IsAuthority = true }, issuer: null);
+        var plain = new TestAuthority("root", new TestCertificateOptions(), issuer: null);
+
+        Assert.Null(Judge(Root.Issue("root"), [Root]));
+        Assert.Null(Judge(Root.Issue("root"), [Twin, Root]));
+        Assert.Null(Judge(Inter.Issue("inter"), [Inter]));
+        Assert.NotNull(Judge(Root.Issue("root"), [Twin]));
+        Assert.NotNull(Judge(Twin.Certificate, [Root.Certificate], []));
+        Assert.NotNull(Judge(Root.Issue("root", new() { IsForged = true }), [Root]));
+        Assert.NotNull(Judge(Root.Issue("root", over), [Root]));
+        Assert.NotNull(Judge(Root.Issue("root", new() { Uses = [TestAuthority.ServerUse] }), [Root]));
+        Assert.NotNull(Judge(past.Issue("root"), [past]));
+        Assert.NotNull(Judge(plain.Issue("root"), [plain]));
     }
 
     [Fact]
@@ -69,6 +104,8 @@ public sealed class TrustAnchorsTests
 
         var past = new TestAuthority("past", over with { IsAuthority = true }, issuer: null);
         Assert.Equal(Fault, Judge(past.Issue("leaf"), [past]));
+        var pastInter = new TestAuthority("past", over with { IsAuthority = true }, Root);
+        Assert.Equal(Fault, Judge(pastInter.Issue("leaf"), [pastInter]));
         TestCertificate itself = Inter.Issue("leaf", over);
         Assert.Equal(Fault, Judge(itself.Certificate, [itself.Certificate], []));
     }

@@ -1,0 +1,84 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace Kv.Grpc.Discovery;
+
+/// <summary>Looks up DNS records that .NET cannot, with the C library's resolver. It follows
+/// <c>/etc/resolv.conf</c>, including search domains, and retries truncated responses over TCP.
+/// <code>
+///   message   id:2 flags:2 questions:2 answers:2 authorities:2 additionals:2 question* answer* ...
+///   question  name type:2 class:2
+///   answer    name type:2 class:2 ttl:4 length:2 prefix name
+/// </code></summary>
+public static unsafe partial class DnsQuery
+{
+    private const string Library = "libc";
+    private const int InternetClass = 1;
+    private const int HeaderBytes = 12;
+    private const int NameBytesMax = 1025;
+
+    /// <summary>Blocks until the name server responds. Empty if the lookup fails or finds no records.</summary>
+    /// <param name="type">A record type whose data ends with a name, such as SRV or PTR.</param>
+    /// <param name="prefixBytes">The length of the data before that name.</param>
+    /// <returns>Each record's data. The names have no trailing dot.</returns>
+    public static IReadOnlyList<(byte[] Prefix, string Name)> Lookup(string name, int type, int prefixBytes)
+    {
+        byte[] message = new byte[ushort.MaxValue];
+        int length = Search(name, InternetClass, type, message, message.Length);
+        try
+        {
+            return length < HeaderBytes ? [] : Parse(message.AsSpan(0, length), type, prefixBytes);
+        }
+        catch (ArgumentOutOfRangeException)
+        {
+            return []; // the response is malformed
+        }
+    }
+
+    private static List<(byte[] Prefix, string Name)> Parse(ReadOnlySpan<byte> message, int type, int prefixBytes)
+    {
+        int offset = HeaderBytes;
+        for (int left = Number(message, 4); left > 0; left--)
+        {
+            ReadName(message, ref offset);
+            offset += 4;
+        }
+
+        var records = new List<(byte[], string)>();
+        for (int left = Number(message, 6); left > 0; left--)
+        {
+            ReadName(message, ref offset);
+            int data = offset + 10;
+            int target = data + prefixBytes;
+            if (Number(message, offset) == type)
+                records.Add((message.Slice(data, prefixBytes).ToArray(), ReadName(message, ref target)));
+            offset = data + Number(message, offset + 8);
+        }
+
+        return records;
+    }
+
+    private static int Number(ReadOnlySpan<byte> message, int offset) =>
+        BinaryPrimitives.ReadUInt16BigEndian(message[offset..]);
+
+    private static string ReadName(ReadOnlySpan<byte> message, ref int offset)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(offset, message.Length);
+        byte[] name = new byte[NameBytesMax];
+        fixed (byte* start = message)
+        {
+            int length = Expand(start, start + message.Length, start + offset, name, name.Length);
+            ArgumentOutOfRangeException.ThrowIfNegative(length);
+            offset += length;
+        }
+
+        return Encoding.ASCII.GetString(name, 0, Array.IndexOf(name, (byte)0));
+    }
+
+    [LibraryImport(Library, EntryPoint = "res_search", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Search(string name, int recordClass, int type, [Out] byte[] message, int length);
+
+    [LibraryImport(Library, EntryPoint = "dn_expand")]
+    private static partial int Expand(byte* message, byte* end, byte* compressed, [Out] byte[] name, int length);
+}
