@@ -5,8 +5,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace Kv.Kubernetes.Configuration;
 
 /// <summary>The only CAs trusted for the API server. The system's roots are excluded because they could sign a
-/// certificate for any server. If verification fails, the CA file is reread, so a CA rotation needs no restart.
-/// </summary>
+/// certificate for any server. As in Go, every certificate in the bundle is a trust anchor, even an intermediate CA.
+/// If verification fails, the CA file is reread, so a CA rotation needs no restart.</summary>
 public sealed class TrustRoots
 {
     private readonly Func<byte[]> _read;
@@ -61,20 +61,47 @@ public sealed class TrustRoots
 
     private static bool ChainsToRoot(X509Certificate2 leaf, X509Chain? sent, X509Certificate2Collection roots)
     {
+        X509Certificate2[] shown = sent is null
+            ? [leaf]
+            : [leaf, .. sent.ChainPolicy.ExtraStore, .. sent.ChainElements.Select(each => each.Certificate)];
+        return roots.Any(anchor =>
+            (IsSame(anchor, leaf) || shown.Any(each => each.Issuer == anchor.Subject)) &&
+            ChainsTo(anchor, leaf, shown));
+    }
+
+    private static bool ChainsTo(X509Certificate2 anchor, X509Certificate2 leaf, X509Certificate2[] shown)
+    {
         using var chain = new X509Chain();
         chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        chain.ChainPolicy.CustomTrustStore.AddRange(roots);
+        chain.ChainPolicy.CustomTrustStore.Add(anchor);
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
-        if (sent is not null)
+
+        // The server may send another issue of the anchor, which the chain must not take in its place.
+        chain.ChainPolicy.ExtraStore.AddRange(shown.Where(each => each.Subject != anchor.Subject ||
+            !each.GetPublicKey().AsSpan().SequenceEqual(anchor.GetPublicKey())).ToArray());
+        if (chain.Build(leaf))
+            return true;
+
+        // .NET requires a self-signed root. Here, the chain only has to be valid up to the anchor. OpenSSL does not
+        // check the dates of the last certificate in such a chain.
+        DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
+        if (now < anchor.NotBefore.ToUniversalTime() || now > anchor.NotAfter.ToUniversalTime())
+            return false;
+        const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+        foreach (X509ChainElement element in chain.ChainElements)
         {
-            chain.ChainPolicy.ExtraStore.AddRange(sent.ChainPolicy.ExtraStore);
-            foreach (var element in sent.ChainElements)
-                chain.ChainPolicy.ExtraStore.Add(element.Certificate);
+            if (element.ChainElementStatus.Any(status => (status.Status & ~NoRoot) != 0))
+                return false;
+            if (IsSame(element.Certificate, anchor))
+                return true;
         }
 
-        return chain.Build(leaf);
+        return false;
     }
+
+    private static bool IsSame(X509Certificate2 left, X509Certificate2 right) =>
+        left.RawDataMemory.Span.SequenceEqual(right.RawDataMemory.Span);
 
     private static X509Certificate2Collection Load(byte[] pem)
     {

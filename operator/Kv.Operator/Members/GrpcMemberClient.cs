@@ -20,7 +20,11 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     /// <summary>The longest timeout of any call.</summary>
     internal static readonly TimeSpan StoreLimit = TimeSpan.FromMinutes(5);
 
-    public async Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop)
+    public Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop) =>
+        AskAsync(member, _ => { }, stop);
+
+    public async Task<MemberReport?> AskAsync(
+        MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken stop)
     {
         try
         {
@@ -41,8 +45,10 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         {
             throw new MemberCallException(refused.Status.Detail, refused);
         }
-        catch (RpcException) when (!stop.IsCancellationRequested)
+        catch (RpcException failure) when (!stop.IsCancellationRequested)
         {
+            if (ConnectionFailure.Of(member, failure) is { } cause)
+                onFailure(cause);
             return null;
         }
     }
@@ -61,11 +67,10 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             bool isShutOut = !isAboutTrust && IsClientCertificateRejected(member, refused);
             string detail = (isAboutTrust ? InnermostOf(refused).Message : refused.Status.Detail).Split('\n')[0];
             string hint = isShutOut ? " The member may not trust the operator's client certificate." : "";
-            if (IsLockedOut(refused))
-                hint = ". Set spec.auth.secretName to a Secret with the credentials of a root user.";
             throw new MemberCallException($"{detail}{hint} ({refused.StatusCode})", refused)
             {
                 IsUntrusted = isAboutTrust || isShutOut,
+                IsDenied = IsLockedOut(refused),
             };
         }
         catch (CryptographicException unreadable)

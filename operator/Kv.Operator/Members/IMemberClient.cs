@@ -10,6 +10,10 @@ public interface IMemberClient
     /// <exception cref="MemberCallException">The member rejected the operator's credentials.</exception>
     Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop);
 
+    /// <summary>Queries a member's state, and reports the cause if the connection fails.</summary>
+    Task<MemberReport?> AskAsync(MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken stop) =>
+        AskAsync(member, stop);
+
     /// <summary>Queries an endpoint that the operator does not manage, and that may not be an etcd at all.</summary>
     /// <exception cref="MemberCallException">The query failed; the message gives the cause.</exception>
     Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken stop);
@@ -37,4 +41,7 @@ public sealed class MemberCallException(string message, Exception? cause = null)
 {
     /// <summary>Whether either side rejected the other's certificate.</summary>
     public bool IsUntrusted { get; init; }
+
+    /// <summary>Whether an endpoint that the operator does not manage rejected its login, or requires one.</summary>
+    public bool IsDenied { get; init; }
 }

@@ -1,11 +1,13 @@
 using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Grpc.Client;
+using Kv.Grpc.Tls;
 
 namespace Kv.Operator.Members;
 
@@ -93,7 +95,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             // The certificate is checked against the URL's host, regardless of the TLS options. So put the member's
             // host name in the URL, and connect to its IP address in the callback.
             address = new UriBuilder(address) { Host = member.Host }.Uri;
-            handler.SslOptions = Tls(trust, mayDownload: member.Ranges is null);
+            handler.SslOptions = Tls(trust, address.IdnHost, mayDownload: member.Ranges is null);
         }
         else if (member.Ranges is not null)
         {
@@ -126,22 +128,42 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
     }
 
-    private static SslClientAuthenticationOptions Tls(TlsCredentials trust, bool mayDownload)
+    private static SslClientAuthenticationOptions Tls(TlsCredentials trust, string host, bool mayDownload)
     {
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = !mayDownload,
-        };
-        policy.CustomTrustStore.ImportFromPem(trust.Authorities);
+        var anchors = TrustAnchors.FromPem(trust.Authorities);
+        X509ChainPolicy policy = anchors.NewPolicy();
+        policy.DisableCertificateDownloads = !mayDownload;
         return new SslClientAuthenticationOptions
         {
             CertificateChainPolicy = policy,
-            ClientCertificates = trust.Certificate.Length == 0
-                ? null
-                : [X509Certificate2.CreateFromPem(trust.Certificate, trust.Key)],
+            ClientCertificateContext = trust.Certificate.Length == 0 ? null : IdentityOf(trust),
+
+            // Throwing, unlike returning false, brings the reason into the error message.
+            RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
+                FindFault(shown as X509Certificate2, chain, errors) is { } fault
+                    ? throw new AuthenticationException(fault)
+                    : true,
         };
+
+        // .NET trusts only chains that end in a self-signed CA, so its verdict on the chain is not final.
+        string? FindFault(X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors)
+        {
+            if (shown is null || chain is null)
+                return "tls: the server sent no certificate";
+            if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
+                return $"x509: certificate is not valid for {host}";
+            return errors == SslPolicyErrors.None ? null : anchors.FindFault(shown, chain, CertificateUse.Serving);
+        }
+    }
+
+    /// <summary>The client certificate with its intermediate CAs, whichever file they are in.</summary>
+    private static SslStreamCertificateContext IdentityOf(TlsCredentials trust)
+    {
+        var issuers = new X509Certificate2Collection();
+        issuers.ImportFromPem(trust.Certificate);
+        issuers.ImportFromPem(trust.Authorities);
+        return SslStreamCertificateContext.Create(
+            X509Certificate2.CreateFromPem(trust.Certificate, trust.Key), issuers, offline: true);
     }
 
     /// <summary>The channel and the HttpClient share one handler, which the HttpClient disposes.</summary>

@@ -11,7 +11,7 @@ namespace Kv.Operator.Reconciling;
 
 /// <summary>Queries an etcd cluster being adopted, at the spec's endpoints and at the members' advertised client URLs.
 /// A response is trusted only if it has the expected cluster ID.</summary>
-internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClient calls, MemberLogin? login)
+internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClient calls, ClusterAccess access)
 {
     /// <summary>The etcd minor versions that kv-node is known to be able to join.</summary>
     private static readonly Version[] Known = [new(3, 5)];
@@ -54,14 +54,16 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
                     (others is null || others.Any(line => line.Id == report.Answer.Id)))
                 .DistinctBy(each => each.Report!.Answer.Id),
         ];
-        ObservedSource found = Judge(id, record.ClusterId, named, good);
+        string? advice = all.Any(each => each.Fault is { IsDenied: true }) ? access.OnDeniedBySource(layout) : null;
+        ObservedSource found = Judge(id, record.ClusterId, named, good, advice);
         return new SourceObservation(
             found.Obstacle is null ? JudgePeers(layout, found, others ?? []) : found,
             [.. good.Select(each => each.Endpoint with { Member = NameOf(each.Report!.Answer.Id) })],
             [.. good.Select(each => Rename(each.Report!))]);
     }
 
-    private static ObservedSource Judge(ulong id, ulong latched, Asked[] named, Asked[] good)
+    /// <param name="advice">What to do about a rejected login; null if none was rejected.</param>
+    private static ObservedSource Judge(ulong id, ulong latched, Asked[] named, Asked[] good, string? advice)
     {
         Asked? another = Array.Find(named, each => each.Report is { } report && report.Answer.ClusterId != id);
         if (another is not null)
@@ -90,15 +92,17 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         }
 
         Asked? silent = Array.Find(named, each => each.Fault is { IsUntrusted: true })
+            ?? Array.Find(named, each => each.Fault is { IsDenied: true })
             ?? Array.Find(named, each => each.Fault is not null);
         if (good.Length == 0 && silent is { Fault: { } fault })
         {
             return new ObservedSource(id)
             {
                 Obstacle = fault.IsUntrusted ? Obstacle.EtcdUntrusted : Obstacle.EtcdUnreachable,
-                Trouble =
-                    "The operator cannot connect to the etcd cluster. Check spec.bootstrap.fromEtcd. " +
-                    $"Error from {silent.Endpoint.Address}: {fault.Message}",
+                Trouble = fault.IsDenied
+                    ? $"The etcd member {silent.Endpoint.Address} denied the operator access: {fault.Message}. {advice}"
+                    : "The operator cannot connect to the etcd cluster. Check spec.bootstrap.fromEtcd. " +
+                        $"Error from {silent.Endpoint.Address}: {fault.Message}",
             };
         }
 
@@ -164,7 +168,7 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         var endpoint = new MemberEndpoint($"~{url.Authority}", url, url.Host)
         {
             Trust = url.Scheme == "https" ? trust : null,
-            Login = login,
+            Login = access.Login,
             Ranges = ranges,
         };
         try

@@ -12,9 +12,12 @@ namespace Kv.Operator.Reconciling;
 /// <summary>The operator's user name and password, and what to do if the cluster refuses the operator.</summary>
 public sealed class ClusterAccess
 {
+    private const int KeysShownMax = 10;
+
     private static readonly TimeSpan ReadAgainAfter = TimeSpan.FromMinutes(1);
 
     private string? _secretName;
+    private string? _secretFault;
     private DateTimeOffset _readAt;
 
     /// <summary>Null if the operator uses no password, or the Secret is missing or incomplete.</summary>
@@ -29,7 +32,7 @@ public sealed class ClusterAccess
             return;
 
         V1Secret? secret = name is null ? null : await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
-        (_secretName, _readAt) = (name, now);
+        (_secretName, _secretFault, _readAt) = (name, name is null ? null : FaultOf(name, secret), now);
         (string user, string password) = (Text(secret, AuthSpec.UserKey), Text(secret, AuthSpec.PasswordKey));
         if (user.Length == 0 || password.Length == 0)
             Login = null;
@@ -42,6 +45,32 @@ public sealed class ClusterAccess
     {
         _readAt = default;
         return $"Authentication is enabled, and the operator was denied access ({error}). {Advice(layout, trust)}";
+    }
+
+    /// <summary>Returns the advice if the etcd to be adopted refuses the operator. The next reconcile rereads the
+    /// Secret.</summary>
+    public string OnDeniedBySource(ClusterLayout layout)
+    {
+        _readAt = default;
+        return layout.Spec.Auth is null
+            ? "Set spec.auth.secretName to a Secret with the credentials of a root user."
+            : Advice(layout, trust: null);
+    }
+
+    private static string? FaultOf(string name, V1Secret? secret)
+    {
+        const string Wanted = $"the keys {AuthSpec.UserKey} and {AuthSpec.PasswordKey}";
+        if (secret is null)
+            return $"The Secret {name} does not exist. Create it with {Wanted}.";
+        string[] found = [.. (secret.Data?.Keys ?? []).Order(StringComparer.Ordinal)];
+        string[] unusable = [.. new[] { AuthSpec.UserKey, AuthSpec.PasswordKey }.Where(key => Text(secret, key) == "")];
+        if (unusable.Length == 0)
+            return null;
+        if (unusable.All(found.Contains))
+            return $"The Secret {name} has an empty {string.Join(" and ", unusable)}.";
+        string has = found.Length == 0 ? "no keys" : string.Join(", ", found.Take(KeysShownMax));
+        string more = found.Length > KeysShownMax ? " and more" : "";
+        return $"The Secret {name} must have {Wanted}, but has {has}{more}.";
     }
 
     private string Advice(ClusterLayout layout, TlsCredentials? trust)
@@ -59,8 +88,8 @@ public sealed class ClusterAccess
                 $"etcdctl user grant-role '{user}' root";
         }
 
-        if (_secretName is not null)
-            return $"The Secret {_secretName} must exist and have the keys username and password.";
+        if (_secretFault is not null)
+            return _secretFault;
         if (layout.Spec.Tls?.Client is { RequireClientCertificate: true } && trust is not null)
         {
             using var certificate = X509Certificate2.CreateFromPem(trust.Certificate);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
@@ -18,6 +19,8 @@ public sealed class ClusterObserver(
     NodeZones zones,
     TimeProvider clock)
 {
+    private readonly ConcurrentDictionary<string, ConnectionFailure> _failures = new();
+
     public async Task<Observation> ObserveAsync(
         ClusterLayout layout,
         DesiredCluster wanted,
@@ -37,7 +40,7 @@ public sealed class ClusterObserver(
         IReadOnlyList<MemberEndpoint> endpoints =
             wanted.IsDeleting ? [] : await EndpointsAsync(layout, pods, certificates.Trust, memory.Access, stop);
         (MemberReport[] reports, string? denial) = await AskAsync(endpoints, record.ClusterId, stop);
-        SourceObservation? source = await new AdoptionSourceReader(client, calls, memory.Access.Login)
+        SourceObservation? source = await new AdoptionSourceReader(client, calls, memory.Access)
             .LookAsync(layout, wanted, record, reports, stop);
         if (source is not null)
         {
@@ -82,6 +85,8 @@ public sealed class ClusterObserver(
             Snapshot = snapshot,
             CertificatesEndAt = certificates.EndsAt,
             AuthorityRotation = certificates.Rotation,
+            AuthorityLoss = certificates.Loss,
+            ConnectionFailures = _failures,
             IsAuthEnabled = denial is null ? reports.Min(report => report.IsAuthEnabled) : true,
             Denial = denial is null ? null : memory.Access.OnDenied(layout, certificates.Trust, denial),
         };
@@ -113,7 +118,7 @@ public sealed class ClusterObserver(
     {
         try
         {
-            return (await calls.AskAsync(member, stop), null);
+            return (await calls.AskAsync(member, cause => _failures[member.Member] = cause, stop), null);
         }
         catch (MemberCallException denied)
         {

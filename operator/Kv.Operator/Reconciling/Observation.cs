@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
+using Kv.Operator.Trust;
 
 namespace Kv.Operator.Reconciling;
 
@@ -20,6 +21,13 @@ public sealed record Observation(
 
     /// <summary>The step of a CA rotation; empty if there is none, null if that is not known.</summary>
     public string? AuthorityRotation { get; init; }
+
+    /// <summary>Null unless the CA recently replaced a lost one.</summary>
+    public AuthorityLoss? AuthorityLoss { get; init; }
+
+    /// <summary>Why members did not respond, by name.</summary>
+    public IReadOnlyDictionary<string, ConnectionFailure> ConnectionFailures { get; init; } =
+        new Dictionary<string, ConnectionFailure>();
 
     /// <summary>Why the cluster refuses the operator, and what to do; null if it does not.</summary>
     public string? Denial { get; init; }

@@ -45,6 +45,7 @@ public static class StatusReport
         status.Message = step.Message;
         status.Operation = OperationOf(step, status.Operation, seen.Observed.Now);
         Conditions.Write(layout, scene, step, Exposure.Of(layout, seen), status);
+        AccessConditions.Write(layout, seen, step, status);
         return status;
     }
 

@@ -23,6 +23,9 @@ public sealed record AuthorityState(IssuedCertificate Current)
     /// <summary>Whether no rotation is in progress.</summary>
     public bool IsSteady => this is { Next: null, Previous: null };
 
+    /// <summary>The CA for a certificate that must be issued now.</summary>
+    public IssuedCertificate Signer => Current.CanSign ? Current : Next ?? Current;
+
     /// <summary>The current step, for the status; empty if no rotation is in progress.</summary>
     public string Describe() => this switch
     {

@@ -1,5 +1,9 @@
 using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using k8s.Models;
+using Kv.Grpc.Tls;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
@@ -20,7 +24,7 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
     public async Task AskAsync(
         ClusterLayout layout,
         string secret,
-        string subject,
+        CommonName subject,
         IReadOnlyList<string> names,
         IssuerReference issuer,
         CancellationToken stop)
@@ -34,9 +38,10 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
                 "Delete it, or give the KvCluster another name.");
         }
 
+        string name = await ChooseNameAsync(layout, secret, subject, there, stop);
         try
         {
-            await client.ApplyAsync(Build(layout, secret, subject, names, issuer), Names.FieldManager, stop);
+            await client.ApplyAsync(Build(layout, secret, name, names, issuer), Names.FieldManager, stop);
         }
         catch (KubernetesException unknown) when (unknown.IsNotFound)
         {
@@ -53,6 +58,36 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         string? said = asked?.Status.Conditions?.FirstOrDefault(
             each => each is { Type: "Ready", Status: "False" })?.Message;
         return string.IsNullOrEmpty(said) ? "" : $" ({said.TrimEnd('.')})";
+    }
+
+    /// <summary>Keeps a name with a space if it was ever issued, because it may be an etcd user. A request that the
+    /// issuer has never granted gets the host name instead.</summary>
+    private async Task<string> ChooseNameAsync(
+        ClusterLayout layout, string secret, CommonName subject, V1Certificate? there, CancellationToken stop)
+    {
+        if (subject.Usual == subject.AsHostName || there?.Spec.CommonName == subject.AsHostName)
+            return subject.AsHostName;
+        if (there?.Spec.CommonName == subject.Usual && layout.Cluster.Status?.ClusterId is not null)
+            return subject.Usual;
+
+        // The Secret outlives a deleted cluster, whose volumes and users may be resumed.
+        V1Secret? issued = await client.GetAsync<V1Secret>(secret, layout.Namespace, stop);
+        return NameIn(issued) == subject.Usual ? subject.Usual : subject.AsHostName;
+    }
+
+    private static string? NameIn(V1Secret? secret)
+    {
+        if (secret?.Data is not { } data || !data.TryGetValue("tls.crt", out byte[]? pem))
+            return null;
+        try
+        {
+            using var certificate = X509Certificate2.CreateFromPem(Encoding.UTF8.GetString(pem));
+            return CertificateNames.CommonName(certificate);
+        }
+        catch (CryptographicException)
+        {
+            return null;
+        }
     }
 
     private static V1Certificate Build(

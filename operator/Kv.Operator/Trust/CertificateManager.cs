@@ -23,6 +23,10 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     private const string AuthorityKey = "ca.crt";
     private const string StepKey = "step-at";
 
+    /// <summary>Istio's sidecar forwards incoming connections from this address. Members check a peer's source address
+    /// against its certificate. Like localhost, the address is usable only inside the member's own pod.</summary>
+    private const string SidecarAddress = "127.0.0.6";
+
     /// <summary>How long validated Secrets are cached while the cluster is changing.</summary>
     private static readonly TimeSpan RecheckAfter = TimeSpan.FromSeconds(30);
 
@@ -55,26 +59,29 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             return known.Certificates;
         }
 
-        (ClusterCertificates kept, bool isSteady) = await KeepAsync(layout, tls, mayChange, stop);
+        (ClusterCertificates kept, bool isSteady, string bundle) = await KeepAsync(layout, tls, mayChange, stop);
         foreach ((string uid, Checked old) in _checked)
         {
-            if (clock.GetElapsedTime(old.At) > RecheckAtRestAfter)
+            // An entry must outlast its next check, which needs the bundle if all Secrets were deleted.
+            if (clock.GetElapsedTime(old.At) > 2 * RecheckAtRestAfter)
                 _checked.TryRemove(uid, out _);
         }
 
         // The Service of a new cluster is created right after its first certificates.
         if (mayChange && layout.Cluster.Status?.Phase is not null)
-            _checked[layout.Uid] = new Checked(asked, clock.GetTimestamp(), kept, isSteady);
+            _checked[layout.Uid] = new Checked(asked, clock.GetTimestamp(), kept, isSteady, bundle);
         return kept;
     }
 
-    /// <returns>The certificates, and whether the CA and the addresses are expected to stay unchanged.</returns>
-    private async Task<(ClusterCertificates Kept, bool IsSteady)> KeepAsync(
+    /// <returns>The certificates, whether the CA and the addresses are expected to stay unchanged, and the bundle
+    /// of the operator's CA, if any.</returns>
+    private async Task<(ClusterCertificates Kept, bool IsSteady, string Bundle)> KeepAsync(
         ClusterLayout layout, TlsSpec tls, bool mayChange, CancellationToken stop)
     {
         bool isOurs = tls.Client is { Issuer: CertificateIssuer.Operator } ||
             tls.Peer is { Issuer: CertificateIssuer.Operator };
-        AuthorityState? authority = isOurs ? await AuthorityAsync(layout, mayChange, stop) : null;
+        V1Secret? stored = isOurs ? await AuthorityAsync(layout, mayChange, stop) : null;
+        AuthorityState? authority = stored is null ? null : Read(stored);
         if (mayChange)
             await AskCertManagerAsync(layout, tls, stop);
         V1Secret? peer = tls.Peer switch
@@ -82,7 +89,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             null => null,
             { Issuer: CertificateIssuer.CertManager } => await ManagedAsync(layout, layout.PeerTlsSecret, stop),
             _ => await LeafAsync(
-                layout, layout.PeerTlsSecret, $"{layout.Name} peer", layout.ServerNames(),
+                layout, layout.PeerTlsSecret, CommonName.OfPeers(layout), [.. layout.ServerNames(), SidecarAddress],
                 tls.Peer.Issuer == CertificateIssuer.Operator ? authority : null, mayChange, stop),
         };
         ServiceAddresses addresses = await ServiceAddresses.ReadAsync(client, layout, stop);
@@ -95,9 +102,12 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
         V1Secret? own = await ReadOperatorUserAsync(layout, isRequired: mayChange, stop);
         DateTimeOffset? end = new[] { peer, member, user, own }.Select(EndOf).Min();
-        return (
-            new ClusterCertificates(TrustOf(own ?? member), end) { Rotation = authority?.Describe() ?? "" },
-            authority is null or { IsSteady: true } && addresses.AreFinal);
+        var kept = new ClusterCertificates(TrustOf(own ?? member), end)
+        {
+            Rotation = authority?.Describe() ?? "",
+            Loss = stored is null ? null : AuthorityLoss.Of(stored, authority!, clock.GetUtcNow()),
+        };
+        return (kept, authority is null or { IsSteady: true } && addresses.AreFinal, authority?.Bundle() ?? "");
     }
 
     /// <summary>Returns the Secrets with the members' server certificate and, if the operator issues one, the client
@@ -116,9 +126,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         AuthorityState? issuer = tls.Client.Issuer == CertificateIssuer.Operator ? authority : null;
         V1Secret? user = issuer is null
             ? null
-            : await LeafAsync(layout, layout.UserTlsSecret, $"{layout.Name} user", [], issuer, mayChange, stop);
+            : await LeafAsync(layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], issuer, mayChange, stop);
         V1Secret? member = await LeafAsync(
-            layout, layout.ClientTlsSecret, $"{layout.Name} member",
+            layout, layout.ClientTlsSecret, CommonName.OfMembers(layout),
             [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? [], .. addresses.All], issuer, mayChange, stop);
         return (member, user);
     }
@@ -127,10 +137,11 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     {
         foreach (string user in layout.Users)
         {
+            var subject = CommonName.OfUser(user);
             if (layout.Spec.Tls!.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } issuer })
-                await _certManager.AskAsync(layout, layout.TlsSecretOf(user), user, [], issuer, stop);
+                await _certManager.AskAsync(layout, layout.TlsSecretOf(user), subject, [], issuer, stop);
             else if (layout.Spec.Tls.Client is { Issuer: CertificateIssuer.Operator })
-                await LeafAsync(layout, layout.TlsSecretOf(user), user, [], authority, mayChange: true, stop);
+                await LeafAsync(layout, layout.TlsSecretOf(user), subject, [], authority, mayChange: true, stop);
         }
     }
 
@@ -191,15 +202,16 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         if (tls.Peer is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } ofPeers })
         {
             await _certManager.AskAsync(
-                layout, layout.PeerTlsSecret, $"{layout.Name} peer", layout.ServerNames(), ofPeers, stop);
+                layout, layout.PeerTlsSecret, CommonName.OfPeers(layout), layout.ServerNames(), ofPeers, stop);
         }
 
         if (tls.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } ofClients })
         {
             IReadOnlyList<string> names = [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? []];
             await _certManager.AskAsync(
-                layout, layout.ClientTlsSecret, $"{layout.Name} member", names, ofClients, stop);
-            await _certManager.AskAsync(layout, layout.UserTlsSecret, $"{layout.Name} user", [], ofClients, stop);
+                layout, layout.ClientTlsSecret, CommonName.OfMembers(layout), names, ofClients, stop);
+            await _certManager.AskAsync(
+                layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], ofClients, stop);
         }
     }
 
@@ -210,50 +222,67 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             : throw new CertificatePendingException(
                 $"cert-manager to issue {name}{await _certManager.WhyNotAsync(layout, name, stop)}");
 
-    private async Task<AuthorityState?> AuthorityAsync(ClusterLayout layout, bool mayChange, CancellationToken stop)
+    /// <summary>Creates or rotates the CA, and returns its Secret.</summary>
+    private async Task<V1Secret?> AuthorityAsync(ClusterLayout layout, bool mayChange, CancellationToken stop)
     {
         V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, stop);
         RefuseForeign(secret, layout);
         if (!mayChange)
-            return secret is null ? null : Read(secret);
+            return secret;
 
         IssuedCertificate Make() => IssuedCertificate.MakeAuthority(
             $"{layout.Namespace}/{layout.Name} {Serial()}", clock.GetUtcNow(), AuthorityPlan.AuthorityLife);
         // An annotation value that has not been handled yet requests a CA rotation.
         string asked = layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "";
         if (secret is null)
-        {
-            var first = new AuthorityState(Make()) { StepAt = clock.GetUtcNow() };
-            await client.CreateAsync(Write(layout, first, asked), stop);
-            return first;
-        }
+            return await CreateAuthorityAsync(layout, Make(), asked, stop);
 
         string done = secret.GetAnnotation(Names.RotateAuthority) ?? "";
         AuthorityState state = Read(secret);
         bool isKnown = state.IsSteady || await IsKnownAsync(layout, state, stop);
         AuthorityState next = AuthorityPlan.Step(state, isKnown, asked != done, clock.GetUtcNow(), Settling, Make);
         if (next == state)
-            return state;
+            return secret;
 
         bool isBegun = state.Next is null && next.Next is not null;
-        await RewriteAsync(secret, Write(layout, next, isBegun ? asked : done), stop);
-        return next;
+        return await RewriteAsync(secret, Write(layout, next, isBegun ? asked : done), stop);
     }
+
+    /// <summary>Stores a cluster's first CA, or the successor of one whose Secret was deleted.</summary>
+    private async Task<V1Secret> CreateAuthorityAsync(
+        ClusterLayout layout, IssuedCertificate made, string asked, CancellationToken stop)
+    {
+        List<string> bundles = [_checked.GetValueOrDefault(layout.Uid)?.Bundle ?? ""];
+        foreach (string name in IssuedSecrets(layout))
+        {
+            V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+            if (leaf is not null && leaf.GetAnnotation(Names.ClusterUid) == layout.Uid)
+                bundles.Add(Text(leaf, AuthorityKey));
+        }
+
+        AuthorityState state = AuthorityLoss.Replace(bundles, made, clock.GetUtcNow());
+        V1Secret secret = Write(layout, state, asked);
+        if (!state.IsSteady || layout.Cluster.Status?.CertificatesExpireAt is not null)
+            AuthorityLoss.Mark(secret, clock.GetUtcNow());
+        return await client.CreateAsync(secret, stop);
+    }
+
+    /// <summary>The names of the Secrets whose certificates the operator's CA issues.</summary>
+    private static string[] IssuedSecrets(ClusterLayout layout) =>
+    [
+        .. layout.Spec.Tls?.Peer is { Issuer: CertificateIssuer.Operator }
+            ? [layout.PeerTlsSecret]
+            : Array.Empty<string>(),
+        .. layout.Spec.Tls?.Client is { Issuer: CertificateIssuer.Operator }
+            ? [layout.ClientTlsSecret, layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf)]
+            : Array.Empty<string>(),
+    ];
 
     /// <summary>Whether all Secrets issued by the CA match its state. Secrets are written atomically, so comparing
     /// their CA bundle is enough.</summary>
     private async Task<bool> IsKnownAsync(ClusterLayout layout, AuthorityState state, CancellationToken stop)
     {
-        string[] names =
-        [
-            .. layout.Spec.Tls?.Peer is { Issuer: CertificateIssuer.Operator }
-                ? [layout.PeerTlsSecret]
-                : Array.Empty<string>(),
-            .. layout.Spec.Tls?.Client is { Issuer: CertificateIssuer.Operator }
-                ? [layout.ClientTlsSecret, layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf)]
-                : Array.Empty<string>(),
-        ];
-        foreach (string name in names)
+        foreach (string name in IssuedSecrets(layout))
         {
             V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
             if (leaf is null || Text(leaf, AuthorityKey) != state.Bundle())
@@ -268,7 +297,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     private async Task<V1Secret?> LeafAsync(
         ClusterLayout layout,
         string name,
-        string subject,
+        CommonName subject,
         IReadOnlyList<string> names,
         AuthorityState? authority,
         bool mayChange,
@@ -281,8 +310,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         if (!mayChange || (secret is not null && IsGood(secret, names, authority)))
             return secret;
 
-        IssuedCertificate leaf = authority.Current.Issue(
-            subject, names, clock.GetUtcNow(), AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
+        IssuedCertificate leaf = authority.Signer.Issue(
+            subject.Usual, names, clock.GetUtcNow(), AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
         bool isOnlyBundleNew = secret is not null && IsLeafGood(secret, names, authority);
         if (isOnlyBundleNew)
             leaf = new IssuedCertificate(Text(secret!, CertificateKey), Text(secret!, PrivateKey));
@@ -311,6 +340,10 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     private bool IsLeafGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority)
     {
         var leaf = new IssuedCertificate(Text(secret, CertificateKey), Text(secret, PrivateKey));
+
+        // A lost CA cannot renew a certificate, and its successor is not trusted everywhere yet.
+        if (!authority.Current.CanSign)
+            return leaf.IsPair && clock.GetUtcNow() < leaf.NotAfter;
         return leaf.IsPair && !AuthorityPlan.IsDue(leaf, clock.GetUtcNow()) &&
             leaf.IsBy(authority.Current, names);
     }
@@ -386,7 +419,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     private static string Text(V1Secret secret, string key) =>
         secret.Data is { } data && data.TryGetValue(key, out byte[]? bytes) ? Encoding.UTF8.GetString(bytes) : "";
 
-    private sealed record Checked(string Asked, long At, ClusterCertificates Certificates, bool IsSteady);
+    private sealed record Checked(
+        string Asked, long At, ClusterCertificates Certificates, bool IsSteady, string Bundle);
 
     private static string Serial() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(4));
 }

@@ -23,6 +23,9 @@ public sealed record ClusterCertificates(TlsCredentials? Trust, DateTimeOffset? 
 
     /// <summary>The step of a CA rotation; empty if there is none, null if that is not known.</summary>
     public string? Rotation { get; init; }
+
+    /// <summary>Null unless the CA recently replaced a lost one.</summary>
+    public AuthorityLoss? Loss { get; init; }
 }
 
 /// <summary>A requested certificate has not been issued yet. The message is appended to "Waiting for".</summary>

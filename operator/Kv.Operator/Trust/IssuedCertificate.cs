@@ -17,6 +17,9 @@ public sealed record IssuedCertificate(string Certificate, string Key)
 
     public DateTimeOffset NotAfter => Read(certificate => certificate.NotAfter);
 
+    /// <summary>False for a CA whose key was lost; see <see cref="AuthorityLoss"/>.</summary>
+    public bool CanSign => Key.Length > 0;
+
     /// <summary>Whether the certificate and key are valid PEM and match each other.</summary>
     public bool IsPair
     {

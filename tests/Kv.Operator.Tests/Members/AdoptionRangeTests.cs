@@ -34,8 +34,8 @@ public sealed class AdoptionRangeTests
         var options = OperatorOptions.Parse([$"--adoption-ranges={ranges}"], _ => null, out _);
         using var world = new SnapshotHarness();
         using var channels = new MemberChannels(TimeProvider.System);
-        var reader =
-            new AdoptionSourceReader(world.Api, new GrpcMemberClient(channels, TimeProvider.System), login: null);
+        var reader = new AdoptionSourceReader(
+            world.Api, new GrpcMemberClient(channels, TimeProvider.System), new ClusterAccess());
         var layout = new ClusterLayout(cluster, options.Defaults);
 
         SourceObservation? look = await reader.LookAsync(

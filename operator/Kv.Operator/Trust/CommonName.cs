@@ -1,0 +1,22 @@
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Trust;
+
+/// <summary>The common name of a certificate. It is also the holder's etcd user, so it must not change once issued.
+/// </summary>
+/// <param name="Usual">The name from the operator's CA. Its space keeps it apart from every user in the spec.</param>
+/// <param name="AsHostName">The name for a new certificate from cert-manager. Vault's roles accept only host names by
+/// default.</param>
+internal sealed record CommonName(string Usual, string AsHostName)
+{
+    public static CommonName OfPeers(ClusterLayout layout) => Of(layout, "peer");
+
+    public static CommonName OfMembers(ClusterLayout layout) => Of(layout, "member");
+
+    public static CommonName OfAnyUser(ClusterLayout layout) => Of(layout, "user");
+
+    public static CommonName OfUser(string user) => new(user, user);
+
+    private static CommonName Of(ClusterLayout layout, string role) =>
+        new($"{layout.Name} {role}", $"{layout.Name}-{role}");
+}
