@@ -147,6 +147,18 @@ tests:
     alertname: KvClusterMembersInOneZone
     exp_alerts:
     - exp_labels: { namespace: data, kvcluster: bad, severity: warning }
+- interval: 1m
+  input_series:
+  - { series: 'kvcluster_quorum_at_risk{namespace="data",kvcluster="bad",reason="SharedNode"}', values: '1x60' }
+  - { series: 'kvcluster_quorum_at_risk{namespace="data",kvcluster="single",reason="TooFewMembers"}', values: '1x60' }
+  - { series: 'kvcluster_quorum_at_risk{namespace="data",kvcluster="local",reason="SingleZone"}', values: '1x60' }
+  alert_rule_test:
+  - eval_time: 29m
+    alertname: KvClusterQuorumInOnePlace
+  - eval_time: 30m
+    alertname: KvClusterQuorumInOnePlace
+    exp_alerts:
+    - exp_labels: { namespace: data, kvcluster: bad, reason: SharedNode, severity: warning }
 # A single-zone installation.
 - interval: 1m
   input_series:

@@ -80,6 +80,15 @@ public sealed class KvClusterStatus : ApiModel
     [Description("Time when the operator last compacted the key history because a database was full.")]
     public DateTime? CompactedAt { get; set; }
 
+    [Description("Revision of the store at that compaction.")]
+    public long? CompactedRevision { get; set; }
+
+    [Description("Time when the operator began to replace a failed member. Unset once the replacement votes.")]
+    public DateTime? ReplacingSince { get; set; }
+
+    [Description("Time when the operator last cancelled a move of a member to another node.")]
+    public DateTime? MoveFailedAt { get; set; }
+
     [Description("Time when the cluster lost quorum. Unset while it has quorum.")]
     public DateTime? QuorumLostSince { get; set; }
 
@@ -112,6 +121,9 @@ public sealed class KvMemberStatus : ApiModel
 
     [Description("Lifecycle phase of the member: Joining, Ready, Leaving or Replacing.")]
     public string? Phase { get; set; }
+
+    [Description("Why the member is being replaced: BadData, Unhealthy, JoinAborted or Placement.")]
+    public string? Cause { get; set; }
 
     [Description("Time when the member entered its current phase.")]
     public DateTime? Since { get; set; }

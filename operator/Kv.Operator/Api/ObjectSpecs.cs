@@ -84,6 +84,7 @@ public sealed class DisruptionSpec : ApiModel
 
     [Default]
     [Description(
-        "If true, the pod of a single-member cluster can be evicted. Eviction causes downtime but no data loss.")]
+        "If true, the pod of a single-member cluster can be evicted, which causes downtime. A member whose volume " +
+        "is local to its node is never evicted, because its data would be lost with the node.")]
     public bool AllowSingleMemberEviction { get; set; } = true;
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Hosting;
@@ -33,6 +34,12 @@ internal sealed class ClusterMetrics
         Observe(meter, "kvcluster_unavailable", "1 while the cluster has no quorum, by reason.", each =>
             ConditionsOf(each).Where(condition => condition is { Type: "Available", Status: "False" })
                 .Select(condition => One(each, 1, ("reason", condition.Reason))));
+        Observe(
+            meter, "kvcluster_quorum_at_risk",
+            "1 while the loss of one node or zone would cost the quorum, by reason.", each =>
+                ConditionsOf(each)
+                    .Where(condition => condition is { Type: FaultTolerance.ConditionType, Status: "False" })
+                    .Select(condition => One(each, 1, ("reason", condition.Reason))));
         Observe(meter, "kvcluster_members_wanted", "Desired number of voters (spec.replicas).", each =>
             [One(each, each.Spec.Replicas)]);
         Observe(meter, "kvcluster_members", "Number of members that have joined or are joining.", each =>

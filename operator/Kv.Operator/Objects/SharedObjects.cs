@@ -49,10 +49,12 @@ public static class SharedObjects
 
     /// <summary>Protects a quorum of the current or the desired number of voters, whichever is larger, so that the
     /// budget does not loosen during scaling.</summary>
-    public static V1PodDisruptionBudget Budget(ClusterLayout layout, int voters)
+    /// <param name="isPinned">Whether evicting the only member could lose its data.</param>
+    public static V1PodDisruptionBudget Budget(ClusterLayout layout, int voters, bool isPinned = false)
     {
         int size = Math.Max(voters, layout.Spec.Replicas);
-        bool mayEndLast = size == 1 && (layout.Spec.Disruption ?? new DisruptionSpec()).AllowSingleMemberEviction;
+        bool mayEndLast = size == 1 && !isPinned &&
+            (layout.Spec.Disruption ?? new DisruptionSpec()).AllowSingleMemberEviction;
         Dictionary<string, string> selector = layout.Selector();
         selector[Names.Serving] = "true";
         return new V1PodDisruptionBudget
@@ -63,8 +65,9 @@ public static class SharedObjects
                 MinAvailable = mayEndLast ? 0 : new Quorum(size, size).Size,
                 Selector = new V1LabelSelector { MatchLabels = selector },
 
-                // An unhealthy member does not contribute to the quorum, so it must not block a node drain.
-                UnhealthyPodEvictionPolicy = "AlwaysAllow",
+                // An unhealthy member does not contribute to the quorum, so it must not block a node drain,
+                // unless the node holds the only copy of the data.
+                UnhealthyPodEvictionPolicy = isPinned ? "IfHealthyBudget" : "AlwaysAllow",
             },
         };
     }

@@ -2,6 +2,7 @@ using System.Text.Json;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Planning;
 
 namespace Kv.Operator.Objects;
 
@@ -48,6 +49,28 @@ internal static class Spread
                     LabelSelector = Members(layout),
                 },
             ];
+    }
+
+    /// <summary>Keeps the replacement of a moved member away from crowded nodes and zones. This is not part of the
+    /// template, so it makes no pod outdated, and ends with the pod.</summary>
+    public static void Avoid(V1Pod pod, AvoidedPlaces? places)
+    {
+        if (places is null)
+            return;
+        static V1NodeSelectorRequirement NotIn(string key, params string[] values) =>
+            new() { Key = key, OperatorProperty = "NotIn", Values = values };
+
+        // A field requirement takes exactly one value.
+        string[] nodes = places.Nodes.Split(',', StringSplitOptions.RemoveEmptyEntries);
+        var term = new V1NodeSelectorTerm
+        {
+            MatchFields = [.. nodes.Select(node => NotIn("metadata.name", node))],
+            MatchExpressions = places.Zones.Length == 0 ? null : [NotIn(ZoneKey, places.Zones.Split(','))],
+        };
+        (pod.Spec.Affinity ??= new V1Affinity()).NodeAffinity = new V1NodeAffinity
+        {
+            RequiredDuringSchedulingIgnoredDuringExecution = new V1NodeSelector { NodeSelectorTerms = [term] },
+        };
     }
 
     private static V1LabelSelector Members(ClusterLayout layout) => new() { MatchLabels = layout.Selector() };

@@ -16,6 +16,15 @@ public sealed record ClusterRecord
     /// <summary>When the operator last compacted because a database was full.</summary>
     public DateTimeOffset? CompactedAt { get; init; }
 
+    /// <summary>The store's revision at that compaction.</summary>
+    public long CompactedRevision { get; init; }
+
+    /// <summary>Since when a failed member's replacement has been outstanding.</summary>
+    public DateTimeOffset? ReplacingSince { get; init; }
+
+    /// <summary>When the operator last cancelled a move to a better node.</summary>
+    public DateTimeOffset? MoveFailedAt { get; init; }
+
     /// <summary>Since when fewer than a quorum of voters are known to be healthy.</summary>
     public DateTimeOffset? QuorumLostSince { get; init; }
 
@@ -49,6 +58,16 @@ public sealed record ClusterRecord
 
     public ClusterRecord Change(string name, Func<MemberRecord, MemberRecord> change) =>
         Find(name) is { } member ? With(change(member)) : this;
+
+    /// <summary>Changes a member's phase. A moving member that returns to Ready marks its move as failed.</summary>
+    public ClusterRecord Enter(ClusterAction.EnterPhase enter, DateTimeOffset now)
+    {
+        bool isCancelled = enter.Phase == MemberPhase.Ready && Find(enter.Member)?.Cause == ReplacementCause.Placement;
+        ClusterRecord changed = ExpectingChange().Change(
+            enter.Member,
+            member => member with { Phase = enter.Phase, Cause = enter.Cause, Since = now, Reason = enter.Why });
+        return isCancelled ? changed with { MoveFailedAt = now } : changed;
+    }
 
     public ClusterRecord Without(string name) =>
         this with { Members = [.. Members.Where(member => member.Name != name)] };

@@ -36,6 +36,15 @@ public sealed record DesiredCluster
     /// <summary>Whether the spec names a source for the initial data.</summary>
     public bool HasBootstrap { get; init; }
 
+    /// <summary>Whether the operator may move members so that fewer share a node.</summary>
+    public bool SpreadsOverNodes { get; init; }
+
+    /// <summary>Whether the operator may move members so that fewer share a zone.</summary>
+    public bool SpreadsOverZones { get; init; }
+
+    /// <summary>Whether the scheduler refuses to put two members on one node.</summary>
+    public bool NeedsOwnNodes { get; init; }
+
     public bool IsPaused { get; init; }
 
     public bool IsDeleting { get; init; }

@@ -32,6 +32,28 @@ public sealed class MemberContext(
     /// caught up with the leader, and is not suspected of corruption.</summary>
     public bool IsHealthy => entry is not null && scene.IsHealthy(entry);
 
+    /// <summary>Whether the member is healthy, or has only just missed a check while its pod is ready. One lost
+    /// response must not get a serving member removed.</summary>
+    public bool IsServing => IsHealthy ||
+        (IsVoter && pod is { IsTerminating: false, ReadySince: not null } &&
+            !scene.HasAlarm(entry!.Id, AlarmKind.Corrupt) &&
+            SilentFor(scene.Now) < scene.Desired.Times.SilentBeforeRestart);
+
+    /// <summary>Whether the member is a healthy voter that would survive a restart.</summary>
+    public bool IsSound => IsHealthy && HasData;
+
+    public bool IsMoving => record is { Phase: MemberPhase.Replacing, Cause: ReplacementCause.Placement };
+
+    /// <summary>Whether the member was a voter and is being replaced because of a fault.</summary>
+    public bool HasFailed => record is
+    {
+        Phase: MemberPhase.Replacing,
+        Cause: not (ReplacementCause.Placement or ReplacementCause.JoinAborted),
+    };
+
+    /// <summary>Where its pod runs; null if it has none or is not scheduled.</summary>
+    public Place? Place => pod is { Node.Length: > 0 } ? new Place(pod.Node, pod.Zone) : null;
+
     public bool IsOutdated => pod is { IsTerminating: false } && pod.Template != scene.Desired.Template;
 
     /// <summary>Whether the pod has the desired template and is not terminating. A terminating pod may still respond,
@@ -52,8 +74,8 @@ public sealed class MemberContext(
     /// <summary>Whether the member has ever had data of this cluster. If so, starting it empty would lose votes and
     /// entries that it has acknowledged.</summary>
     public bool HadData =>
-        record.Phase is MemberPhase.Ready or MemberPhase.Leaving || entry is { HasStarted: true } ||
-        (record.IsSeed && scene.Observed.Record.ClusterId != 0);
+        record.Phase is MemberPhase.Ready or MemberPhase.Leaving || HasFailed || IsMoving ||
+        entry is { HasStarted: true } || (record.IsSeed && scene.Observed.Record.ClusterId != 0);
 
     public bool HasNodeTimedOut => scene.Now - pod?.NodeDownSince >= scene.Desired.Times.NodeTimeout;
 
@@ -62,12 +84,12 @@ public sealed class MemberContext(
     /// <summary>The pod's problem as reported by Kubernetes, formatted as a message suffix.</summary>
     public string ProblemSuffix => pod is { ProblemText.Length: > 0 } ? $" ({pod.ProblemText})" : "";
 
-    /// <summary>How long the member has not been serving, counted from the creation of its current pod at the earliest.
+    /// <summary>How long the member has not been serving, counted from the start of its current pod at the earliest.
     /// </summary>
     public TimeSpan SilentFor(DateTimeOffset now)
     {
         DateTimeOffset since = record.SilentSince ?? now;
-        DateTimeOffset young = pod?.CreatedAt ?? since;
+        DateTimeOffset young = pod?.StartedAt ?? pod?.CreatedAt ?? since;
         return now - (young > since ? young : since);
     }
 }

@@ -12,14 +12,34 @@ public enum MemberPhase
     /// <summary>Being removed by a scale-down, whether healthy or not.</summary>
     Leaving,
 
-    /// <summary>Beyond repair. The member and its volume are removed, and a new member replaces it.</summary>
+    /// <summary>A new member takes its place. A member that still serves is removed only after that.</summary>
     Replacing,
+}
+
+/// <summary>Why a member is being replaced. This decides what happens to its volume.</summary>
+public enum ReplacementCause
+{
+    /// <summary>Its data is damaged or lost. The volume is deleted once the replacement votes.</summary>
+    BadData,
+
+    /// <summary>It does not serve, but its data may be intact. The volume is retained.</summary>
+    Unhealthy,
+
+    /// <summary>It never became a voter, so its volume holds nothing that the voters lack.</summary>
+    JoinAborted,
+
+    /// <summary>It shares a node or zone with too many members. It stays if the move fails.</summary>
+    Placement,
 }
 
 /// <summary>The saved state of one member.</summary>
 public sealed record MemberRecord(string Name, int Serial)
 {
     public MemberPhase Phase { get; init; }
+
+    /// <summary>Null unless the phase is <see cref="MemberPhase.Replacing"/>. Earlier operators did not record it.
+    /// </summary>
+    public ReplacementCause? Cause { get; init; }
 
     /// <summary>When the member entered its current phase.</summary>
     public DateTimeOffset Since { get; init; }

@@ -22,6 +22,16 @@ public sealed record ObservedCluster
 
     public IReadOnlyList<ObservedAlarm> Alarms { get; init; } = [];
 
+    /// <summary>The nodes that accept a new member's pod. Null if they cannot be listed, or no move is in question.
+    /// </summary>
+    public IReadOnlyList<Place>? UsableNodes { get; init; }
+
+    /// <summary>Since when the status has said that the loss of one node or zone would cost the quorum.</summary>
+    public DateTimeOffset? AtRiskSince { get; init; }
+
+    /// <summary>Whether the disruption budget protects a single member, because its data would not survive.</summary>
+    public bool IsLastMemberPinned { get; init; }
+
     /// <summary>Whether the storage class allows volume expansion.</summary>
     public bool CanVolumesGrow { get; init; }
 
@@ -89,6 +99,8 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
     public ulong RaftIndex { get; init; }
 
     public ulong AppliedIndex { get; init; }
+
+    public long Revision { get; init; }
 
     public ulong Term { get; init; }
 

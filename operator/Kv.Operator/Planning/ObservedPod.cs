@@ -11,6 +11,10 @@ public enum PodProblem
 
     /// <summary>An init container is failing.</summary>
     InitFailing,
+
+    /// <summary>The kubelet cannot start kv-node, for example because a mount, the network or a sidecar fails.
+    /// </summary>
+    NotStarting,
 }
 
 /// <summary>The observed pod of a member. <see cref="Version"/> is its resource version, used as a delete precondition
@@ -62,6 +66,15 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
 
     /// <summary>Whether something other than its data explains why it fails, such as memory or a sidecar.</summary>
     public bool HasExternalFault { get; init; }
+
+    /// <summary>Whether the kubelet has yet to start kv-node. Such a pod says nothing about its data.</summary>
+    public bool AwaitsStart { get; init; }
+
+    /// <summary>When kv-node started; null if it does not run or has been restarted in this pod.</summary>
+    public DateTimeOffset? StartedAt { get; init; }
+
+    /// <summary>Whether kv-node's last error says that its data is damaged or missing.</summary>
+    public bool ReportsBadData { get; init; }
 
     /// <summary>Since when its node, or the node that holds its volume, is down; null if it is not.</summary>
     public DateTimeOffset? NodeDownSince { get; init; }

@@ -40,6 +40,16 @@ public sealed class PlanContext
     public int StayingCount =>
         Members.Count(member => member.Record.Phase is MemberPhase.Ready or MemberPhase.Joining);
 
+    /// <summary>The member that is being added, if any.</summary>
+    public MemberContext? Joiner => Members.FirstOrDefault(member => member.Record.Phase == MemberPhase.Joining);
+
+    /// <summary>Whether the members that have joined and are meant to stay reach spec.replicas.</summary>
+    public bool IsComplete => Ready.Count() >= Desired.Replicas;
+
+    /// <summary>Whether a member has failed, and its replacement does not vote yet.</summary>
+    public bool IsReplacing =>
+        !IsComplete && (Observed.Record.ReplacingSince is not null || Members.Any(member => member.HasFailed));
+
     public MemberEntry? Learner => Observed.Members?.FirstOrDefault(entry => entry.IsLearner);
 
     /// <summary>Whether an etcd cluster is being adopted and may still have original members.</summary>

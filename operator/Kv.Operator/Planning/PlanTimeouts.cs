@@ -33,8 +33,20 @@ public sealed record PlanTimeouts
     /// <summary>A loss of quorum shorter than this is treated as transient.</summary>
     public TimeSpan QuorumLostAfter { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The interval between attempts to free space in a full database.</summary>
+    /// <summary>The interval between attempts to free space in a full database whose keys have not changed.</summary>
     public TimeSpan BetweenSpaceRecoveries { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The shortest interval between compactions of a full database in which keys are deleted.</summary>
+    public TimeSpan AfterDeletions { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long an unsafe placement must be stable before a member is moved. Allows for a drain.</summary>
+    public TimeSpan MoveAfter { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>A move is cancelled if its new pod has not started within this time.</summary>
+    public TimeSpan MoveStartDeadline { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>The retry delay after a cancelled move.</summary>
+    public TimeSpan BetweenMoves { get; init; } = TimeSpan.FromHours(6);
 
     /// <summary>The retry delay after a failed compaction. Other actions continue meanwhile.</summary>
     public TimeSpan BetweenCompactions { get; init; } = TimeSpan.FromSeconds(30);

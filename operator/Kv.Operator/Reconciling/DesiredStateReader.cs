@@ -16,6 +16,7 @@ public static class DesiredStateReader
         KvClusterSpec spec = layout.Spec;
         string? problem = ProblemOf(layout);
         DefragmentationSpec defragmentation = spec.Defragmentation ?? new DefragmentationSpec();
+        SchedulingSpec scheduling = spec.Scheduling ?? new SchedulingSpec();
         return new DesiredCluster
         {
             Name = layout.Name,
@@ -42,11 +43,18 @@ public static class DesiredStateReader
             IgnoresOldVolumes = spec.Storage.ResumeFrom == "None",
             TakesCopies = spec.Storage.ResumeFrom == StorageSpec.Copy,
             HasBootstrap = spec.Bootstrap is not null,
-            Times = spec.Repair?.NodeTimeoutSeconds is { } seconds
-                ? times with { NodeTimeout = TimeSpan.FromSeconds(seconds) }
-                : times,
+            SpreadsOverNodes = scheduling is { Affinity: null, NodeSpread: not SpreadRule.Off },
+            SpreadsOverZones = scheduling is { Affinity: null, ZoneSpread: not SpreadRule.Off },
+            NeedsOwnNodes = scheduling.NodeSpread == SpreadRule.Required,
+            Times = times with
+            {
+                NodeTimeout = SecondsOf(spec.Repair?.NodeTimeoutSeconds) ?? times.NodeTimeout,
+                MoveAfter = SecondsOf(spec.Repair?.MoveAfterSeconds) ?? times.MoveAfter,
+            },
         };
     }
+
+    private static TimeSpan? SecondsOf(int? seconds) => seconds is { } given ? TimeSpan.FromSeconds(given) : null;
 
     private static string? ProblemOf(ClusterLayout layout)
     {

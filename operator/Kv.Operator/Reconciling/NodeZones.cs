@@ -8,13 +8,15 @@ namespace Kv.Operator.Reconciling;
 /// Node and cached. Without permission to read Nodes, the zone is unknown.</summary>
 public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
 {
-    private const string ZoneLabel = "topology.kubernetes.io/zone";
+    internal const string ZoneLabel = "topology.kubernetes.io/zone";
     private const int NodesMax = 10_000;
 
     /// <summary>Entries expire because a Node recreated under the same name may be in another zone.</summary>
     private static readonly TimeSpan KeptFor = TimeSpan.FromHours(1);
 
     private readonly ConcurrentDictionary<string, Known> _known = new();
+
+    internal SchedulableNodes Schedulable { get; } = new(client, clock);
 
     /// <summary>Empty if the zone is unknown or the pod is not scheduled yet.</summary>
     public async Task<string> OfAsync(V1Pod pod, CancellationToken stop)

@@ -18,6 +18,10 @@ public static class ObservedStateReader
         "is denied", "exec format error", "too many open files",
     ];
 
+    /// <summary>Errors with which kv-node says that its data is damaged or missing.</summary>
+    private static readonly string[] DataErrors =
+        ["checksum", "is corrupt", "damaged", "data is missing", "remove this member"];
+
     public static ObservedPod Read(V1Pod pod, string member, string clusterUid)
     {
         (PodProblem trouble, string text) = TroubleOf(pod);
@@ -36,6 +40,9 @@ public static class ObservedStateReader
             Crashes = NodeOf(pod)?.RestartCount ?? 0,
             HasExternalFault = ReadySince(pod) is null &&
                 (trouble is PodProblem.InitFailing or PodProblem.ImageMissing || HasExternalFault(pod)),
+            AwaitsStart = ReadySince(pod) is null && AwaitsStart(NodeOf(pod)),
+            StartedAt = NodeOf(pod) is { RestartCount: 0, State.Running.StartedAt: { } at } ? TimeOf(at) : null,
+            ReportsBadData = ReportsBadData(NodeOf(pod)),
             Trouble = trouble,
             ProblemText = text,
         };
@@ -69,11 +76,27 @@ public static class ObservedStateReader
         };
     }
 
+    /// <summary>Whether an init container keeps running beside the main containers.</summary>
+    internal static bool IsNativeSidecar(V1Pod pod, V1ContainerStatus step) =>
+        pod.Spec.InitContainers?.Any(each => each.Name == step.Name && each.RestartPolicy == "Always") == true;
+
+    /// <summary>Also true after a reboot of the node, when the container has a past but cannot be started again.
+    /// </summary>
+    private static bool AwaitsStart(V1ContainerStatus? node) =>
+        node is null or { State: null } or { State.Waiting.Reason: "ContainerCreating" or "PodInitializing" };
+
+    private static bool ReportsBadData(V1ContainerStatus? node)
+    {
+        string error = ContainerError.Of(node is null ? null : EndOf(node)?.Message);
+        return DataErrors.Any(each => error.Contains(each, StringComparison.OrdinalIgnoreCase));
+    }
+
     private static V1ContainerStatus? NodeOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(container => container.Name == MemberPod.Container);
 
     private static V1ContainerStatus? UnreadySidecarOf(V1Pod pod) =>
-        pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false });
+        pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false })
+        ?? pod.Status.InitContainerStatuses?.FirstOrDefault(each => !each.Ready && IsNativeSidecar(pod, each));
 
     private static bool HasExternalFault(V1Pod pod)
     {
@@ -114,7 +137,8 @@ public static class ObservedStateReader
                 return (PodProblem.Crashing, CrashText("it", ended));
         }
 
-        return container is { Ready: false, State.Running: null } && ended is { ExitCode: not 0 }
+        return container is { Ready: false, State.Running: null } && !AwaitsStart(container) &&
+            ended is { ExitCode: not 0 }
             ? (PodProblem.Crashing, CrashText("it", ended))
             : (PodProblem.None, UnreadySidecarOf(pod) is { } sidecar ? $"its sidecar {sidecar.Name} is not ready" : "");
     }

@@ -26,6 +26,10 @@ public sealed class ReconcileState
 
     public CrashWindow Crashes { get; } = new();
 
+    public StartDelays Starts { get; } = new();
+
+    public LastMemberGuard LastMember { get; } = new();
+
     public ClusterAccess Access { get; } = new();
 
     public AdoptionProgress Adoption { get; } = new();

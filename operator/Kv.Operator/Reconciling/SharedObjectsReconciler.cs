@@ -18,7 +18,6 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         IClusterObjects objects, ClusterLayout layout, ReconcileState memory, int voters, CancellationToken stop)
     {
         ForgetGone(objects, layout, memory);
-        bool hasBudget = (layout.Spec.Disruption ?? new DisruptionSpec()).Enabled;
         bool hasPolicy = layout.Spec.NetworkPolicy?.Enabled == true;
 
         // Apply the remaining objects even if one is rejected.
@@ -26,10 +25,19 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         [
             await TryAsync(ApplyAsync(SharedObjects.PeerService(layout), memory, stop)),
             await TryAsync(ApplyAsync(SharedObjects.ClientService(layout), memory, stop)),
-            await TryAsync(ApplyOrDeleteAsync(SharedObjects.Budget(layout, voters), hasBudget, memory, stop)),
+            await TryAsync(KeepBudgetAsync(objects, layout, memory, voters, stop)),
             await TryAsync(ApplyOrDeleteAsync(SharedObjects.NetworkPolicy(layout), hasPolicy, memory, stop)),
         ];
         Array.Find(failures, failure => failure is not null)?.Throw();
+    }
+
+    private async Task KeepBudgetAsync(
+        IClusterObjects objects, ClusterLayout layout, ReconcileState memory, int voters, CancellationToken stop)
+    {
+        bool hasBudget = (layout.Spec.Disruption ?? new DisruptionSpec()).Enabled;
+        await memory.LastMember.RefreshAsync(objects, client, layout, voters, stop);
+        await ApplyOrDeleteAsync(
+            SharedObjects.Budget(layout, voters, memory.LastMember.IsPinned), hasBudget, memory, stop);
     }
 
     private static async Task<ExceptionDispatchInfo?> TryAsync(Task keeping)

@@ -12,6 +12,9 @@ public static class StatusRecord
         ClusterId = ParseId(status.ClusterId),
         NextSerial = status.NextMember ?? 0,
         CompactedAt = ToTime(status.CompactedAt),
+        CompactedRevision = status.CompactedRevision ?? 0,
+        ReplacingSince = ToTime(status.ReplacingSince),
+        MoveFailedAt = ToTime(status.MoveFailedAt),
         QuorumLostSince = ToTime(status.QuorumLostSince),
         Recovery = status.Recovery is { Request: not null } recovery ? Read(recovery) : null,
         LastRecovery = status.LastRecovery is { } last
@@ -34,6 +37,9 @@ public static class StatusRecord
         status.ClusterId = record.ClusterId == 0 ? null : FormatId(record.ClusterId);
         status.NextMember = record.NextSerial;
         status.CompactedAt = record.CompactedAt?.UtcDateTime;
+        status.CompactedRevision = record.CompactedRevision == 0 ? null : record.CompactedRevision;
+        status.ReplacingSince = record.ReplacingSince?.UtcDateTime;
+        status.MoveFailedAt = record.MoveFailedAt?.UtcDateTime;
         status.QuorumLostSince = record.QuorumLostSince?.UtcDateTime;
         status.Recovery = record.Recovery is { } recovery ? Write(recovery) : null;
         status.LastRecovery = record.LastRecovery is { } last
@@ -98,6 +104,7 @@ public static class StatusRecord
     private static MemberRecord Read(KvMemberStatus line) => new(line.Name, SerialOf(line.Name))
     {
         Phase = Enum.TryParse(line.Phase, out MemberPhase phase) ? phase : MemberPhase.Joining,
+        Cause = Enum.TryParse(line.Cause, out ReplacementCause cause) ? cause : null,
         Since = ToTime(line.Since) ?? DateTimeOffset.UnixEpoch,
         IsSeed = line.Seed == true,
         SilentSince = ToTime(line.SilentSince),
@@ -113,6 +120,7 @@ public static class StatusRecord
         KvMemberStatus line = before.FirstOrDefault(line => line.Name == member.Name)
             ?? new KvMemberStatus { Name = member.Name };
         line.Phase = member.Phase.ToString();
+        line.Cause = member.Cause?.ToString();
         line.Since = member.Since.UtcDateTime;
         line.Seed = member.IsSeed ? true : null;
         line.SilentSince = member.SilentSince?.UtcDateTime;

@@ -46,6 +46,10 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
         }
     }
 
+    /// <summary>Whether the volume's data is on a node's own disk.</summary>
+    public static bool IsLocal(V1PersistentVolume? volume, V1PersistentVolumeClaim claim) =>
+        volume?.Spec.HostPath is not null || HostsOf(volume, claim.GetAnnotation(SelectedNode)).Length > 0;
+
     /// <summary>The requirements that pin a volume to named nodes; empty if other nodes can reach it too.</summary>
     private static V1NodeSelectorRequirement[] HostsOf(V1PersistentVolume? volume, string? selectedNode)
     {

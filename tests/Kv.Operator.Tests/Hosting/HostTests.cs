@@ -24,6 +24,7 @@ public sealed partial class HostTests : IAsyncLifetime
           "status":{"certificatesExpireAt":"2030-01-01T00:00:00Z","snapshots":{"lastSuccess":"2026-01-01T00:00:00Z"},
             "conditions":[{"type":"Degraded","status":"True","reason":"A"},
               {"type":"Available","status":"False","reason":"B"},
+              {"type":"FaultTolerant","status":"False","reason":"D"},
               {"type":"BackupReady","status":"False","reason":"C"}]}}]}
         """;
 

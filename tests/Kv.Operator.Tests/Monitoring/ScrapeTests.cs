@@ -34,7 +34,8 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
 
     private static readonly string[] NotWhileWell =
     [
-        "kvcluster_degraded", "kvcluster_unavailable", "etcd_debugging_server_alarms", .. AlertTests.OfOthers,
+        "kvcluster_degraded", "kvcluster_unavailable", "kvcluster_quorum_at_risk", "etcd_debugging_server_alarms",
+        .. AlertTests.OfOthers,
     ];
 
     [Fact]

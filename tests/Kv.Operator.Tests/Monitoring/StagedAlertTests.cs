@@ -44,7 +44,8 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
             ("KvMemberStoreNearQuota", "small"), ("KvMemberAlarm", "small"), ("KvClusterStoreFull", "small"),
             ("KvClusterSnapshotFailing", "small"));
         await StageAsync(
-            staged, CrowdAsync, ("KvClusterMembersOnOneNode", "crowd"), ("KvClusterMembersInOneZone", "narrow"));
+            staged, CrowdAsync, ("KvClusterMembersOnOneNode", "crowd"), ("KvClusterMembersInOneZone", "narrow"),
+            ("KvClusterQuorumInOnePlace", "crowd"));
         await StageAsync(staged, LoseDataAsync, ("KvClusterDataLost", "solo"));
         await StageAsync(staged, MoveLeaderAsync, ("KvMemberLeaderFlapping", "demo"));
         await StageAsync(staged, RollAsync, ("KvClusterRolloutStalled", "demo"), ("KvClusterDegraded", "demo"));
@@ -147,7 +148,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
     /// <summary>Puts two members of one cluster on the same node, and two of another in the same zone.</summary>
     private async Task CrowdAsync()
     {
-        await ChangeAsync("crowd", """{ "replicas": 2 }""");
+        await ChangeAsync("crowd", """{ "replicas": 3 }""");
         await site.ApplyAsync(
             "narrow",
             """

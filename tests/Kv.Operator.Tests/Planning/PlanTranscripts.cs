@@ -105,6 +105,7 @@ public sealed class PlanTranscripts
                     }
                     : null,
                 CompactedAt = Ago(command, "compacted"),
+                CompactedRevision = (long)command.Number("compacted-to", 0),
                 QuorumLostSince = Ago(command, "quorum-lost"),
                 Recovery = command.Has("step") ? RecoveryAt(command) : null,
             },
@@ -164,6 +165,9 @@ public sealed class PlanTranscripts
         ClusterRecord record = _found.Record.With(new MemberRecord(name, serial)
         {
             Phase = Enum.Parse<MemberPhase>(command.Text("phase", "Ready"), ignoreCase: true),
+            Cause = command.Text("phase", "") == "replacing" && command.Text("cause", "") != "none"
+                ? Enum.Parse<ReplacementCause>(command.Text("cause", "BadData"), ignoreCase: true)
+                : null,
             Since = Ago(command, "since") ?? Now,
             IsSeed = command.Has("seed"),
             SilentSince = Ago(command, "silent-for"),
@@ -212,6 +216,9 @@ public sealed class PlanTranscripts
             Recovery = (int)command.Number("forced", 0),
             Zone = command.Text("zone", ""),
             Crashes = (int)command.Number("crashes", 0),
+            AwaitsStart = pod == "held",
+            StartedAt = Ago(command, "started"),
+            ReportsBadData = command.Has("bad-data"),
             Trouble = pod switch
             {
                 "crashing" => PodProblem.Crashing,
@@ -231,6 +238,7 @@ public sealed class PlanTranscripts
         RaftIndex = 10_000,
         AppliedIndex = 10_000 - command.Number("lag", 0),
         Term = 3,
+        Revision = (long)command.Number("revision", 0),
         ServesReads = !command.Has("leaderless"),
         CaughtUpObservations = (int)command.Number("caught-up", 0),
         MembersSeen = command.Text("sees", "all"),

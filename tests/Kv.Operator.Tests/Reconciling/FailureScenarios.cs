@@ -149,6 +149,11 @@ internal static class FailureScenarios
         ("a pod without its image", () => TroubledAsync(PodProblem.ImageMissing)),
         ("a pod that ends", () => TroubledAsync(PodProblem.Crashing)),
         ("a pod without memory", () => TroubledAsync(PodProblem.OutOfMemory)),
+        ("a pod that does not start", () => TroubledAsync(PodProblem.NotStarting, Awhile * 2)),
+        ("one node", () => MoveTests.PlacedAsync("a1", "a1", "a1")),
+        ("one zone", () => MoveTests.PlacedAsync("a1", "a2", "a3")),
+        ("two zones", () => MoveTests.PlacedAsync("a1", "a2", "b1")),
+        ("three zones", () => MoveTests.PlacedAsync("a1", "b1", "c1")),
     ];
 
     private static async Task<Harness> CorrectedAsync()
@@ -199,11 +204,12 @@ internal static class FailureScenarios
         return harness;
     }
 
-    private static Task<Harness> TroubledAsync(PodProblem trouble) => AfterAsync(3, Awhile, harness =>
-    {
-        harness.Kubelet.Troubles["demo-1"] = trouble;
-        harness.Api.MarkDeleted<V1Pod>("demo-1");
-    });
+    private static Task<Harness> TroubledAsync(PodProblem trouble, int steps = Awhile) =>
+        AfterAsync(3, steps, harness =>
+        {
+            harness.Kubelet.Troubles["demo-1"] = trouble;
+            harness.Api.MarkDeleted<V1Pod>("demo-1");
+        });
 
     private static async Task<Harness> BeginningAsync(Action<Harness> strike)
     {

@@ -62,6 +62,7 @@ public sealed partial class ReasonTests
         foreach (string type in new[]
         {
             "Available", "Progressing", "Degraded", "MembersUpdated", "StorageReady", "SpecValid", "Paused", "Adopted",
+            "FaultTolerant",
         })
         {
             foreach (string reason in Rows(type))

@@ -116,7 +116,7 @@ public sealed class RepairTests
         Assert.Matches("^False .*demo-1 to become ready.*istio-proxy", $"{ready.Status} {ready.Message}");
     }
 
-    private static void Crash(Harness harness, string container, string reason, string message, int restarts)
+    internal static void Crash(Harness harness, string container, string reason, string message, int restarts)
     {
         var crashed = new V1ContainerStatus
         {

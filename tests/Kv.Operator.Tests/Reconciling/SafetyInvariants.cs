@@ -133,6 +133,14 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
         bool isInUse = members.Members.Any(line => ClusterLayout.VolumeNameOf(SimulatedMembers.HostOf(line)) ==
             claim.Name()) && claim.DeletionTimestamp() is null;
         Demand(IsDeleting || !isInUse, "an end of a member's data");
+        Demand(IsDeleting || !members.HoldsOnlyCopy(claim), "a deletion of the only copy of a write");
+
+        V1KvCluster? cluster = api.All<V1KvCluster>().SingleOrDefault();
+        bool isReplaced = cluster?.Status.Members?.Any(line => ClusterLayout.VolumeNameOf(line.Name) == claim.Name() &&
+            line is { Phase: "Replacing", Cause: not "JoinAborted" }) == true;
+        Demand(
+            IsDeleting || !isReplaced || members.VoterCount >= cluster!.Spec.Replicas,
+            "a deletion of a volume before its replacement votes");
     }
 
     private static void Demand(bool isLawful, string what)

@@ -17,6 +17,9 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     /// <summary>Members whose pods do not run, and why.</summary>
     public Dictionary<string, PodProblem> Troubles { get; } = [];
 
+    /// <summary>The nodes on which members run, whatever their pods ask for.</summary>
+    public Dictionary<string, string> Placements { get; } = [];
+
     /// <summary>The minimum volume size per member. Below it, the member or its init container fails.</summary>
     public Dictionary<string, long> RoomNeeded { get; } = [];
 
@@ -104,7 +107,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         {
             if (trouble != PodProblem.Unschedulable)
             {
-                changed.Spec.NodeName ??= Schedule();
+                changed.Spec.NodeName ??= Placements.GetValueOrDefault(pod.Name()) ?? Schedule(pod);
                 changed.Status.PodIP = "10.0.0.1";
             }
 
@@ -140,6 +143,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             PodProblem.ImageMissing => Waiting("ImagePullBackOff"),
             PodProblem.Unschedulable => null,
             PodProblem.InitFailing => Waiting("PodInitializing"),
+            PodProblem.NotStarting => Waiting("ContainerCreating"),
             _ => Waiting("CrashLoopBackOff"),
         },
         LastState = trouble == PodProblem.OutOfMemory
@@ -164,13 +168,18 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     private static V1ContainerState Waiting(string reason) =>
         new() { Waiting = new V1ContainerStateWaiting { Reason = reason } };
 
-    /// <summary>The first node of the zone with the fewest pods; null where there are no nodes to choose from.
-    /// </summary>
-    private string? Schedule()
+    /// <summary>The first node of the zone with the fewest pods; null where there are no nodes to choose from. Of a
+    /// pod's node affinity, only NotIn is supported.</summary>
+    private string? Schedule(V1Pod placed)
     {
+        V1NodeSelectorTerm? term =
+            placed.Spec.Affinity?.NodeAffinity?.RequiredDuringSchedulingIgnoredDuringExecution?.NodeSelectorTerms[0];
+        string?[] avoided =
+            [.. (term?.MatchFields ?? []).Concat(term?.MatchExpressions ?? []).SelectMany(each => each.Values!)];
         int PodsIn(string? zone) => api.All<V1Pod>().Count(pod =>
             api.All<V1Node>().Any(node => node.Name() == pod.Spec.NodeName && node.GetLabel(Zone) == zone));
         return api.All<V1Node>().Where(node => node.Status?.Conditions is not [{ Status: "Unknown" }])
+            .Where(node => !avoided.Contains(node.Name()) && !avoided.Contains(node.GetLabel(Zone)))
             .OrderBy(node => PodsIn(node.GetLabel(Zone)))
             .ThenBy(node => api.All<V1Pod>().Count(pod => pod.Spec.NodeName == node.Name()))
             .FirstOrDefault()?.Name();

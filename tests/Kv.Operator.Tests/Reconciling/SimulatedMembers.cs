@@ -18,7 +18,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
     private readonly HashSet<string> _ran = []; // pods whose process has had data
     private readonly HashSet<string> _copies = []; // claims whose data belongs to another cluster's member
     private HashSet<string> _etcds = []; // external etcd members
+    private Dictionary<string, (ulong Cluster, long Last)> _writes = []; // claim UID to the writes on its volume
     private List<MemberListItem> _members = [];
+    private long _lastWrite;
     private ulong _nextId = 0xa0;
     private ulong _clusterId = FirstClusterId;
 
@@ -72,6 +74,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
     {
         _data = new Dictionary<string, ulong>(_data),
         _views = new Dictionary<ulong, string>(_views),
+        _writes = new Dictionary<string, (ulong, long)>(_writes),
+        _lastWrite = _lastWrite,
         _members = [.. _members],
         _etcds = [.. _etcds],
         _nextId = _nextId,
@@ -82,7 +86,28 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
     public static string HostOf(MemberListItem line) => new Uri(line.PeerUrl).Host.Split('.')[0];
 
     /// <summary>Silently erases a volume's data.</summary>
-    public void Empty(string member) => _data.Remove(ClaimOf(member)?.Uid() ?? "");
+    public void Empty(string member)
+    {
+        _data.Remove(ClaimOf(member)?.Uid() ?? "");
+        _writes.Remove(ClaimOf(member)?.Uid() ?? "");
+    }
+
+    /// <summary>Acknowledges a client's write if a quorum serves. Every member that runs stores it.</summary>
+    public void Write()
+    {
+        if (!Serves())
+            return;
+        _lastWrite++;
+        foreach (string member in _members.Select(HostOf).Where(host => !_etcds.Contains(host) && Answers(host)))
+            _writes[ClaimOf(member)!.Uid()] = (_clusterId, _lastWrite);
+    }
+
+    /// <summary>Whether the claim holds a write that is on no other voter's claim, or only on deleted ones.</summary>
+    public bool HoldsOnlyCopy(V1PersistentVolumeClaim claim) =>
+        _writes.TryGetValue(claim.Uid(), out (ulong Cluster, long Last) own) &&
+        !_members.Where(line => !line.IsLearner).Select(line => ClaimOf(HostOf(line))).Any(other =>
+            other is not null && other.Uid() != claim.Uid() && other.DeletionTimestamp() is null &&
+            _writes.GetValueOrDefault(other.Uid()) is var its && its.Cluster == own.Cluster && its.Last >= own.Last);
 
     /// <summary>Gives a restored claim the data of the one that it replaces.</summary>
     public void CopyData(string fromClaim, string toClaim, bool isCopy)
@@ -263,6 +288,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
         Demand(HasOneView(), "a removal while another change is under way");
         if (_etcds.Contains(HostOf(line)))
             DemandFinal(line);
+        else
+            DemandReplacement(line);
         _members.Remove(line);
         Demand(HasQuorum(), "a removal that costs the quorum");
         Alarms.RemoveAll(alarm => alarm.MemberId == id);
@@ -292,6 +319,17 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
             _members.Count(each => !_etcds.Contains(HostOf(each)) && IsUp(HostOf(each))) == cluster.Spec.Replicas,
             "a removal before all of ours serve");
         Demand(line.Id != Leader, "a removal of the leader");
+    }
+
+    /// <summary>A voter that serves may be replaced only once its replacement votes.</summary>
+    private void DemandReplacement(MemberListItem line)
+    {
+        V1KvCluster cluster = api.All<V1KvCluster>().Single();
+        bool isReplaced = cluster.Status.Members!.Any(each =>
+            each.Name == HostOf(line) && each.Phase == nameof(MemberPhase.Replacing));
+        bool serves = !line.IsLearner && IsUp(HostOf(line)) &&
+            !Alarms.Contains(new ObservedAlarm(line.Id, AlarmKind.Corrupt));
+        Demand(!isReplaced || !serves || VoterCount > cluster.Spec.Replicas, "a removal before the replacement votes");
     }
 
     private static Call CallOf(string what) => new(what) { IsToMember = true };

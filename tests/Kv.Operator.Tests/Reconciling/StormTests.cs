@@ -1,4 +1,6 @@
 using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Planning;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -59,6 +61,77 @@ public sealed class StormTests
         Assert.Equal(harness.Cluster!.Spec.Replicas, harness.Members.VoterCount);
     }
 
+    /// <summary>Clients write throughout. <see cref="SafetyInvariants"/> checks each deletion of a volume.</summary>
+    [Theory]
+    [Seeds(200)]
+    public async Task No_volume_with_the_only_copy_of_a_write_is_deleted(int seed)
+    {
+        var random = new Random(seed);
+        using Harness harness = await Scenario.Named("replace").PrepareAsync(isCacheBehind: true);
+        harness.Members.AreViewsLate = true;
+        for (int round = 0; round < 2; round++)
+        {
+            await EndangerVolumesAsync(harness, random);
+            harness.CallFaultInjector.Strike = CallFaultStrategies.Storm(random, percent: random.Next(0, 15));
+            for (int steps = random.Next(15); steps > 0; steps--)
+                await StepAsync(harness, random);
+            harness.CallFaultInjector.Strike = null;
+            (harness.Cache.IsCut, harness.Cache.Lag) = (false, 0);
+        }
+
+        await harness.SettleAsync();
+    }
+
+    private static async Task EndangerVolumesAsync(Harness harness, Random random)
+    {
+        string[] voters = [.. harness.Members.Members.Where(line => !line.IsLearner).Select(SimulatedMembers.HostOf)];
+        random.Shuffle(voters);
+        string[] victims = voters[..random.Next(1, voters.Length + 1)];
+        switch (random.Next(5))
+        {
+            case 0:
+                harness.Change(cluster => cluster.Spec.Replicas = random.Next(1, 5));
+                break;
+            case 1 when harness.Api.All<V1Pod>().All(pod => pod.DeletionTimestamp() is null):
+                foreach (string member in victims)
+                    harness.Api.MarkDeleted<V1PersistentVolumeClaim>($"data-{member}");
+                break;
+            case 2 when harness.IsInDesiredState() && voters.Length >= 3:
+                ulong id = harness.Members.Members.Single(line => SimulatedMembers.HostOf(line) == victims[0]).Id;
+                harness.Members.Alarms.Add(new ObservedAlarm(id, AlarmKind.Corrupt));
+                break;
+            default:
+                string[] held = random.Next(3) == 0 ? victims : victims[..1];
+                await HoldAsync(harness, [.. held.Where(each => harness.ClaimOf(each)!.DeletionTimestamp() is null)]);
+                break;
+        }
+    }
+
+    /// <summary>Recreates pods and keeps them from starting for longer than every timeout.</summary>
+    private static async Task HoldAsync(Harness harness, string[] members)
+    {
+        bool wasSettled = harness.IsInDesiredState() && harness.Members.Alarms.Count == 0;
+        foreach (string member in members.Where(each => harness.Api.All<V1Pod>().Any(pod => pod.Name() == each)))
+        {
+            harness.Kubelet.Troubles[member] = PodProblem.NotStarting;
+            harness.Api.MarkDeleted<V1Pod>(member);
+        }
+
+        for (int step = 0; step < 12; step++)
+        {
+            harness.Members.Write();
+            await harness.StepAsync();
+            harness.Clock.Advance(TimeSpan.FromMinutes(9));
+        }
+
+        Assert.All(wasSettled ? members : [], member => Assert.True(
+            harness.Members.IsVoter(member) && harness.ClaimOf(member)!.GetLabel(Names.Retained) is null,
+            harness.Tell()));
+        harness.Kubelet.Troubles.Clear();
+        for (int step = 0; step < 3; step++)
+            await harness.StepAsync();
+    }
+
     private static void ChangeMind(Harness harness, Random random, int change)
     {
         switch (random.Next(4))
@@ -92,6 +165,7 @@ public sealed class StormTests
         int passes = random.Next(4);
         for (int pass = 0; pass < passes; pass++)
             await harness.PassAsync();
+        harness.Members.Write();
         harness.Tick();
     }
 

@@ -49,7 +49,7 @@ public sealed class StrandedVolumeTests
             condition => condition.Message?.Contains("lacks permission", StringComparison.Ordinal) == true));
     }
 
-    private static V1PersistentVolume VolumeOn(string key, string host) => new()
+    internal static V1PersistentVolume VolumeOn(string key, string host) => new()
     {
         Metadata = new() { Name = "disk" },
         Spec = new V1PersistentVolumeSpec

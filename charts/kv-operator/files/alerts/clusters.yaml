@@ -108,6 +108,16 @@
     summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has been paused for 24 hours."
     description: >-
       The operator does not repair a paused cluster. Set spec.paused to false to resume.
+# KvClusterMembersInOneZone covers the reason SingleZone. TooFewMembers follows from spec.replicas.
+- alert: KvClusterQuorumInOnePlace
+  expr: max by (namespace, kvcluster, reason) (kvcluster_quorum_at_risk{reason=~"SharedNode|SharedZone"}) == 1
+  for: 30m
+  labels: { severity: warning }
+  annotations:
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} would lose quorum with one node or zone: {{ $labels.reason }}."
+    description: >-
+      Too many members share a node or zone. The cluster's FaultTolerant condition names them, and says why the operator
+      has not moved one.
 - alert: KvClusterMembersOnOneNode
   expr: >-
     max by (namespace, kvcluster) (kvcluster_nodes) == 1

@@ -22,6 +22,7 @@ public static class AlarmRules
             return scene.Quorum.AllowsRemovalOf(isHealthy: false)
                 ? new ClusterAction.EnterPhase(
                     member.Name, MemberPhase.Replacing, "Its data differs from the other members' data.")
+                { Cause = ReplacementCause.BadData }
                 : new ClusterAction.Blocked(
                     Obstacle.Corrupt,
                     $"{member.Name} has a CORRUPT alarm, but cannot be replaced without losing quorum. " +
@@ -52,19 +53,20 @@ public static class AlarmRules
 
         DateTimeOffset? compacted = scene.Observed.Record.CompactedAt;
         if (compacted is null || scene.Now - compacted >= scene.Desired.Times.BetweenSpaceRecoveries)
-        {
-            bool hasJustFailed = scene.Observed.CompactionFailure is { } failure &&
-                scene.Now - failure.At < scene.Desired.Times.BetweenCompactions;
-            return hasJustFailed ? null : new ClusterAction.Compact("The database has reached its quota.");
-        }
+            return Compact(scene);
 
         MemberContext? next = scene.Voters
             .Where(member => member.IsHealthy && !(member.Record.DefragmentedAt >= compacted))
+            .Where(member => IsWorthDefragmenting(scene, member))
             .OrderBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
             .FirstOrDefault();
-        return next is null || !scene.Quorum.AllowsStopOf(isHealthy: true) // it cannot serve while defragmenting
-            ? null
-            : new ClusterAction.Defragment(next.Name, "The database has reached its quota.");
+        if (next is not null && scene.Quorum.AllowsStopOf(isHealthy: true)) // it cannot serve while defragmenting
+            return new ClusterAction.Defragment(next.Name, "The database has reached its quota.");
+
+        // Deleted and overwritten keys take up space until the next compaction.
+        return HasNewHistory(scene) && scene.Now - compacted >= scene.Desired.Times.AfterDeletions
+            ? Compact(scene)
+            : null;
     }
 
     /// <summary>Reports a NOSPACE alarm that the operator could not clear.</summary>
@@ -77,10 +79,45 @@ public static class AlarmRules
                 "Compact, defragment and disarm the alarm with etcdctl."
             : scene.Observed.CompactionFailure is { } failure
                 ? $"Compaction failed and will be retried: {failure.Why}"
-                : "Compaction did not free enough space. " +
-                    "Delete keys, or raise spec.storage.quota and, if necessary, spec.storage.size.";
+                : Advice(scene);
         return new ClusterAction.Blocked(Obstacle.StoreFull, "The database has reached its quota. " + text);
     }
+
+    private static string Advice(PlanContext scene)
+    {
+        const string Remedies = "Delete keys, or raise spec.storage.quota and, if necessary, spec.storage.size.";
+        PlanTimeouts times = scene.Desired.Times;
+        if (HasNewHistory(scene))
+        {
+            return "Keys have changed since the last compaction, so the operator compacts again within " +
+                $"{(int)times.AfterDeletions.TotalSeconds} seconds.";
+        }
+
+        DateTimeOffset? postponed = scene.Voters.Select(member => member.Record.DefragmentedAt)
+            .Where(last => last < scene.Observed.Record.CompactedAt).Max() + times.BetweenSpaceRecoveries;
+        return postponed > scene.Now
+            ? $"Compaction did not free enough space, so the next defragmentation waits until {postponed:u}. {Remedies}"
+            : $"Compaction did not free enough space. {Remedies}";
+    }
+
+    private static ClusterAction.Compact? Compact(PlanContext scene)
+    {
+        bool hasJustFailed = scene.Observed.CompactionFailure is { } failure &&
+            scene.Now - failure.At < scene.Desired.Times.BetweenCompactions;
+        return hasJustFailed
+            ? null
+            : new ClusterAction.Compact("The database has reached its quota.") { Revision = RevisionOf(scene) };
+    }
+
+    private static long RevisionOf(PlanContext scene) => scene.Observed.Answers.Max(answer => answer.Revision);
+
+    private static bool HasNewHistory(PlanContext scene) => RevisionOf(scene) > scene.Observed.Record.CompactedRevision;
+
+    /// <summary>Expiring leases delete keys all the time. Each defragmentation rewrites the whole file, so it is
+    /// repeated early only if it would make enough room.</summary>
+    private static bool IsWorthDefragmenting(PlanContext scene, MemberContext member) =>
+        member.Answer!.StoreInUseBytes < scene.Desired.QuotaBytes * RoomFrom ||
+        !(scene.Now - member.Record.DefragmentedAt < scene.Desired.Times.BetweenSpaceRecoveries);
 
     private static bool HasRoom(PlanContext scene, ObservedMemberStatus answer) =>
         answer.StoreBytes < scene.Desired.QuotaBytes * RoomFrom;

@@ -31,6 +31,7 @@ public static class ClusterPlan
         ("quorum", QuorumRules.WaitForQuorum),
         ("corrupt member", AlarmRules.ReplaceCorrupt),
         ("full store", AlarmRules.ReclaimSpace),
+        ("cancel a move", PlacementRules.Cancel),
         ("finish removal", RemovalRules.Continue),
         ("finish joining", JoiningRules.Continue),
         ("open to clients", JoiningRules.OpenToClients),
@@ -58,6 +59,7 @@ public static class ClusterPlan
         ("remains", RemovalRules.AwaitCleanup),
         ("needless recovery", RecoveryRules.RefuseUnneeded),
         ("unready pods", JoiningRules.AwaitReadiness),
+        ("move", PlacementRules.Move),
     ];
 
     /// <summary>Returns the next action and the name of the rule that chose it.</summary>

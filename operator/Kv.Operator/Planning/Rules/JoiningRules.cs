@@ -8,8 +8,7 @@ public static class JoiningRules
 
     public static ClusterAction? Continue(PlanContext scene)
     {
-        MemberContext? member = scene.Members.FirstOrDefault(member => member.Record.Phase == MemberPhase.Joining);
-        if (member is null)
+        if (scene.Joiner is not { } member)
             return null;
         if (scene.IsAdopting && member is { IsVoter: false, Volume: { } volume } &&
             VolumeRules.HasWrongClass(scene, volume))
@@ -66,7 +65,7 @@ public static class JoiningRules
     /// <summary>Reports why a joining member is waiting, if no other rule found anything to fix.</summary>
     public static ClusterAction? AwaitJoin(PlanContext scene)
     {
-        MemberContext? member = scene.Members.FirstOrDefault(member => member.Record.Phase == MemberPhase.Joining);
+        MemberContext? member = scene.Joiner;
         return member switch
         {
             null => null,
@@ -114,10 +113,11 @@ public static class JoiningRules
         bool isFirstStart = !member.HadData && member.Volume!.MarkedFor == 0;
         if (member.Pod is null)
         {
-            return isFirstStart
+            ClusterAction.CreatePod create = isFirstStart
                 ? new ClusterAction.CreatePod(
                     member.Name, PodStart.JoinCluster, scene.InitialCluster(), "The member was added as a learner.")
                 : new ClusterAction.CreatePod(member.Name, PodStart.Resume, "", "The member has its data but no pod.");
+            return create with { Avoids = PlacementRules.PlacesToAvoid(scene) };
         }
 
         if (member.Pod.IsTerminating)
@@ -136,8 +136,10 @@ public static class JoiningRules
     {
         if (IsTooMany(scene))
         {
-            return new ClusterAction.EnterPhase(
-                member.Name, MemberPhase.Leaving, "It is no longer needed to reach spec.replicas.");
+            const string Why = "It is no longer needed to reach spec.replicas.";
+            return member.Volume!.MarkedFor == 0
+                ? AbortJoin(member, Why)
+                : new ClusterAction.EnterPhase(member.Name, MemberPhase.Leaving, Why);
         }
 
         if (member.Answer is { } answer && IsOfThisCluster(scene, member, answer))
@@ -148,8 +150,17 @@ public static class JoiningRules
                 return Promote(scene, member);
         }
 
-        return scene.Wait($"{member.Name} to catch up with the leader{member.ProblemSuffix}");
+        return scene.Wait(
+            $"{member.Name} to catch up with the leader{member.ProblemSuffix}{RoomAdvice(scene, member)}");
     }
+
+    /// <summary>If every node already has a member, the replacement of a serving member has nowhere to run.</summary>
+    private static string RoomAdvice(PlanContext scene, MemberContext member) =>
+        member.Pod is { Trouble: PodProblem.Unschedulable } &&
+        scene.Members.FirstOrDefault(other => other is { HasFailed: true, IsHealthy: true }) is { } old &&
+        scene.CanSpare(old)
+            ? $". If it needs the node of {old.Name}, add a node or delete the pod {old.Name}"
+            : "";
 
     private static bool HasCaughtUp(PlanContext scene, MemberContext member) =>
         member.Answer is { CaughtUpObservations: >= ObservationsRequired } answer &&
@@ -196,6 +207,13 @@ public static class JoiningRules
     private static bool IsOfThisCluster(PlanContext scene, MemberContext member, ObservedMemberStatus answer) =>
         answer.ClusterId == scene.Observed.Record.ClusterId && answer.Id == member.Entry!.Id;
 
-    private static ClusterAction.EnterPhase AbortJoin(MemberContext member, string why) =>
-        new(member.Name, MemberPhase.Replacing, why);
+    /// <summary>A member that has data and is not listed as a learner may have been promoted already.</summary>
+    private static ClusterAction.EnterPhase AbortJoin(MemberContext member, string why)
+    {
+        bool mayHaveVoted = member.IsVoter || member is { Entry: null, Volume.MarkedFor: not 0 };
+        return new(member.Name, MemberPhase.Replacing, why)
+        {
+            Cause = mayHaveVoted ? ReplacementCause.BadData : ReplacementCause.JoinAborted,
+        };
+    }
 }

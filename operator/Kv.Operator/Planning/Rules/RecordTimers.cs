@@ -12,6 +12,7 @@ public static class RecordTimers
             MembersBeforeRoll = RollingUpdateRules.IsRollOver(scene) ? "" : found.Record.MembersBeforeRoll,
             UpgradeSnapshot = UpgradeRules.IsOver(scene) ? null : found.Record.UpgradeSnapshot,
             QuorumLostSince = isQuorumLost ? found.Record.QuorumLostSince ?? found.Now : null,
+            ReplacingSince = scene.IsReplacing ? found.Record.ReplacingSince ?? found.Now : null,
             Members = [.. scene.Members.Select(member => Refresh(member, found.Now))],
         };
     }

@@ -1,7 +1,10 @@
 namespace Kv.Operator.Planning.Rules;
 
 /// <summary>Removes members that are leaving or being replaced: first from the member list, then the pod, the volume
-/// and the record. Progress is derived from the phase, member list, pod and volume.</summary>
+/// and the record. Progress is derived from the phase, member list, pod and volume.
+///
+/// A member that serves is removed after its replacement votes. One that is down is removed first, because it raises
+/// the quorum without contributing to it. In both cases its volume stays until the replacement votes.</summary>
 public static class RemovalRules
 {
     private const int LeaderMovesMax = 3;
@@ -14,7 +17,9 @@ public static class RemovalRules
     /// <summary>Runs after repair, because repairing another member may unblock the removal.</summary>
     public static ClusterAction? ReportBlocked(PlanContext scene)
     {
-        if (Going(scene).FirstOrDefault(member => member.Entry is not null) is not { } member)
+        MemberContext? member =
+            Going(scene).FirstOrDefault(member => member.Entry is not null && !AwaitsReplacement(scene, member));
+        if (member is null)
             return null;
         return scene.DoViewsAgree
             ? new ClusterAction.Blocked(
@@ -28,10 +33,27 @@ public static class RemovalRules
     public static ClusterAction? AwaitCleanup(PlanContext scene) => Going(scene).FirstOrDefault() switch
     {
         null => null,
+        { Entry: not null } member => scene.Wait($"the replacement of {member.Name} to become a healthy voter"),
         { } member when !scene.DoViewsAgree => scene.Wait($"all members to see that {member.Name} was removed"),
         { Pod: not null } member => scene.Wait($"pod {member.Name} to terminate"),
         { } member => scene.Wait($"the volume of {member.Name} to be deleted"),
     };
+
+    /// <summary>Whether the member must keep its vote until another member has joined.</summary>
+    internal static bool AwaitsReplacement(PlanContext scene, MemberContext member)
+    {
+        if (member is not { Record.Phase: MemberPhase.Replacing, IsVoter: true })
+            return false;
+        if (member.IsMoving && !scene.IsComplete)
+            return true;
+
+        // Without a volume, its pod cannot come back. A cluster of two would lose quorum when that pod ends.
+        bool isEnding = member is { HasData: false, Pod.IsTerminating: true } && scene.CanSpare(member);
+        int others = scene.Members.Count(other => other != member &&
+            other is { IsHealthy: true, Record.Phase: MemberPhase.Ready or MemberPhase.Replacing });
+        bool isReplaced = others >= scene.Desired.Replicas && scene.Ready.Any(other => other.IsSound);
+        return member.IsServing && !isEnding && !isReplaced;
+    }
 
     private static IEnumerable<MemberContext> Going(PlanContext scene) =>
         scene.Members.Where(member => member.Record.Phase is MemberPhase.Leaving or MemberPhase.Replacing);
@@ -53,7 +75,7 @@ public static class RemovalRules
                 member.Name, MemberPhase.Ready, "It is needed again to reach spec.replicas.");
         }
 
-        if (!scene.DoViewsAgree)
+        if (!scene.DoViewsAgree || AwaitsReplacement(scene, member))
             return null;
 
         bool isAllowed = entry.IsLearner || (member.Record.Phase == MemberPhase.Leaving && member.HasData
@@ -94,12 +116,12 @@ public static class RemovalRules
             return new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "The member was removed.");
 
         // Member names are never reused, so a retained data directory cannot make a new member fail as "removed from
-        // the cluster". The retention policy applies only to scale-downs; a broken member's data is not worth keeping.
+        // the cluster". The retention policy applies only to scale-downs and moves, because that data is intact.
         if (member.Volume is { IsRetained: false } volume)
         {
-            bool isKept = member.Record.Phase == MemberPhase.Leaving &&
+            bool isKept = (member.Record.Phase == MemberPhase.Leaving || member.IsMoving) &&
                 scene.Desired.WhenScaled == VolumeRetentionPolicy.Retain;
-            if (volume.IsTerminating)
+            if (volume.IsTerminating || (!isKept && MayBeNeeded(scene, member)))
                 return null;
             return isKept
                 ? new ClusterAction.RetainVolume(
@@ -108,6 +130,17 @@ public static class RemovalRules
         }
 
         return new ClusterAction.Forget(member.Name, "Its removal is complete.");
+    }
+
+    /// <summary>Whether the remaining members are too few to make a removed member's data unnecessary.</summary>
+    private static bool MayBeNeeded(PlanContext scene, MemberContext member)
+    {
+        if (member.Record.Cause == ReplacementCause.JoinAborted)
+            return false;
+        int sound = scene.Ready.Count(other => other.IsSound);
+        return member.Record.Phase == MemberPhase.Replacing
+            ? sound < scene.Desired.Replicas
+            : !new Quorum(scene.Quorum.Voters, sound + scene.Others.Count(scene.IsHealthy)).Holds;
     }
 
     /// <summary>Whether the user scaled up again before this member was removed.</summary>
@@ -122,9 +155,13 @@ public static class RemovalRules
     {
         _ when member.Volume!.HoldsOtherThan(scene.Observed.Record.ClusterId) => "It holds another cluster's data.",
         { Pod.NodeDownSince: not null } => "Its node is down, and its data may be intact.",
-        { Pod.HasExternalFault: true, Volume.MarkedFor: not 0, Record.Phase: MemberPhase.Replacing } =>
+        { Record.Cause: ReplacementCause.Unhealthy } => "Nothing shows that its data is damaged.",
+        { Record: { Phase: MemberPhase.Replacing, Cause: null }, Volume.MarkedFor: not 0 } =>
+            "The cause of its replacement was not recorded.",
+        { Pod.HasExternalFault: true, Volume.MarkedFor: not 0, HasFailed: true } =>
             "The member did not fail because of its data.",
-        { Volume.IsResumed: true, Record.Phase: MemberPhase.Replacing } => "An earlier KvCluster had retained it.",
+        { Volume.IsResumed: true, Record.Phase: MemberPhase.Replacing, IsMoving: false } =>
+            "An earlier KvCluster had retained it.",
         _ => null,
     };
 }

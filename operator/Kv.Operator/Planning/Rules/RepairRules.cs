@@ -1,38 +1,46 @@
+using static Kv.Operator.Planning.ReplacementCause;
+
 namespace Kv.Operator.Planning.Rules;
 
 /// <summary>Diagnoses an unhealthy member and takes the mildest effective action: wait, restart or replace. An earlier
-/// rule recreates missing pods. A member that is merely slow is left alone.</summary>
+/// rule recreates missing pods. A member that is merely slow, or whose pod does not start, is left alone.
+/// </summary>
 public static class RepairRules
 {
     public static ClusterAction? Repair(PlanContext scene)
     {
         MemberContext[] sick = [.. scene.Ready.Where(member => !member.IsHealthy || !member.HasData)];
-        ClusterAction?[] actions = [.. sick.Select(member => Repair(scene, member))];
+        ClusterAction[] actions = [.. sick.Select(member => Repair(scene, member))];
 
         // Prefer acting on any member to waiting for another.
         return actions.FirstOrDefault(action => action is { IsPassive: false })
             ?? actions.FirstOrDefault(action => action is ClusterAction.Blocked)
-            ?? actions.FirstOrDefault(action => action is not null);
+            ?? actions.FirstOrDefault();
     }
 
-    private static ClusterAction? Repair(PlanContext scene, MemberContext member)
+    private static ClusterAction Repair(PlanContext scene, MemberContext member)
     {
         if (member.Entry is null)
-            return Replace(member, "It was removed from the member list, but not by the operator.");
+            return Replace(member, BadData, "It was removed from the member list, but not by the operator.");
         if (member.IsLearner)
             return new ClusterAction.EnterPhase(member.Name, MemberPhase.Joining, "It is still a learner.");
         if (!member.HasData)
-            return ReplaceIfAllowed(scene, member, DescribeDataLoss(member));
+        {
+            bool isSwapped = member.HasVolume; // nothing is known about the contents of the other volume
+            return ReplaceIfAllowed(scene, member, isSwapped ? Unhealthy : BadData, DescribeDataLoss(member));
+        }
+
         if (member.Pod is { NodeDownSince: not null })
             return OnDeadNode(scene, member);
         if (member.Pod is null or { IsTerminating: true })
             return scene.Wait($"pod {member.Name} to terminate and be recreated");
-        if (HasBadData(scene, member))
+        if (CrashesAlone(scene, member))
         {
             return ReplaceIfAllowed(
                 scene,
                 member,
-                "It keeps crashing while other members run with the same settings, so its data is probably damaged.");
+                member.Pod.ReportsBadData ? BadData : Unhealthy,
+                $"It keeps crashing while other members run with the same settings{member.ProblemSuffix}.");
         }
 
         bool mayGrow = member.Pod.HasExternalFault && scene.Observed.ResizeRefusal is null;
@@ -44,20 +52,20 @@ public static class RepairRules
         return Restart(scene, member);
     }
 
-    /// <summary>Replaces the member only if the cluster keeps quorum without it.</summary>
-    private static ClusterAction? ReplaceIfAllowed(PlanContext scene, MemberContext member, string why)
+    /// <summary>A healthy member stays until its replacement votes. Any other is removed first, so the cluster must
+    /// keep quorum without it.</summary>
+    private static ClusterAction ReplaceIfAllowed(
+        PlanContext scene, MemberContext member, ReplacementCause cause, string why)
     {
-        if (scene.Quorum.AllowsRemovalOf(member.IsHealthy))
-            return Replace(member, why);
-        return member.IsHealthy
-            ? null // needed for quorum, although its volume is being deleted
+        return member.IsHealthy || scene.Quorum.AllowsRemovalOf(isHealthy: false)
+            ? Replace(member, cause, why)
             : new ClusterAction.Blocked(
                 Obstacle.QuorumAtRisk,
                 $"{member.Name} cannot be replaced without losing quorum. {why} Repair the other members first.");
     }
 
-    private static ClusterAction.EnterPhase Replace(MemberContext member, string why) =>
-        new(member.Name, MemberPhase.Replacing, why);
+    private static ClusterAction.EnterPhase Replace(MemberContext member, ReplacementCause cause, string why) =>
+        new(member.Name, MemberPhase.Replacing, why) { Cause = cause };
 
     private static string DescribeDataLoss(MemberContext member) => member.Volume switch
     {
@@ -67,9 +75,9 @@ public static class RepairRules
         _ => "Its volume was replaced and no longer holds its data.",
     };
 
-    /// <summary>A crash loop is blamed on the data only if the same template works on another member. Running out of
+    /// <summary>A crash loop is blamed on the member only if the same template works on another member. Running out of
     /// memory never is.</summary>
-    private static bool HasBadData(PlanContext scene, MemberContext member) =>
+    private static bool CrashesAlone(PlanContext scene, MemberContext member) =>
         member.Pod is { Trouble: PodProblem.Crashing, HasExternalFault: false } pod &&
         !member.IsOutdated && member.IsIdle && pod.Crashes >= scene.Desired.Times.CrashesMax &&
         scene.Ready.Any(other => other is { IsHealthy: true, IsOutdated: false } && other != member);
@@ -94,6 +102,10 @@ public static class RepairRules
 
     private static ClusterAction Restart(PlanContext scene, MemberContext member)
     {
+        // The kubelet retries by itself, and a new member's pod would meet the same fault.
+        if (member.Pod is { AwaitsStart: true, Trouble: PodProblem.None or PodProblem.NotStarting })
+            return scene.Wait($"pod {member.Name} to start{member.ProblemSuffix}");
+
         ClusterAction.Wait wait = scene.Wait($"{member.Name} to recover{member.ProblemSuffix}");
         PlanTimeouts times = scene.Desired.Times;
         bool isHopeless = member.Pod!.Trouble is PodProblem.Unschedulable or PodProblem.ImageMissing ||
@@ -122,18 +134,18 @@ public static class RepairRules
                 "Its pod is ready, so check the network and any NetworkPolicy between them");
         }
 
-        return ReplaceIfAllowed(scene, member, $"It is still unhealthy after {restarts} restarts.") ?? wait;
+        return ReplaceIfAllowed(scene, member, Unhealthy, $"It is still unhealthy after {restarts} restarts.");
     }
 
     /// <summary>The pod may never end, and its process may still run. Removal from the member list fences it.</summary>
-    private static ClusterAction? OnDeadNode(PlanContext scene, MemberContext member)
+    private static ClusterAction OnDeadNode(PlanContext scene, MemberContext member)
     {
         TimeSpan timeout = scene.Desired.Times.NodeTimeout;
         long seconds = (long)timeout.TotalSeconds;
         bool isDead = member is { HasNodeTimedOut: true, Answer: not { ServesReads: true } } &&
             scene.Now - member.Record.SilentSince >= timeout;
         return isDead
-            ? ReplaceIfAllowed(scene, member, $"Its node has been down for at least {seconds} seconds.")
+            ? ReplaceIfAllowed(scene, member, Unhealthy, $"Its node has been down for at least {seconds} seconds.")
             : scene.Wait(
                 $"the node of {member.Name} to come back. " +
                 $"The member is replaced after {seconds} seconds (spec.repair.nodeTimeoutSeconds)");

@@ -17,9 +17,12 @@ public static class ScaleRules
             : null;
     }
 
-    /// <summary>If the cluster cannot tolerate a stopped member, a pending scale-up runs before any restarts.
-    /// </summary>
-    public static ClusterAction? GrowToSafety(PlanContext scene) => scene.Quorum.ToleratesOneStop ? null : Grow(scene);
+    /// <summary>If the cluster cannot tolerate a stopped member, or one of its voters is waiting to be replaced, a
+    /// pending scale-up runs before any restarts.</summary>
+    public static ClusterAction? GrowToSafety(PlanContext scene) =>
+        scene.Quorum.ToleratesOneStop && !scene.Members.Any(member => RemovalRules.AwaitsReplacement(scene, member))
+            ? null
+            : Grow(scene);
 
     public static ClusterAction? Scale(PlanContext scene) => Grow(scene) ?? Shrink(scene);
 

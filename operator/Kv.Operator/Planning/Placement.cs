@@ -1,0 +1,89 @@
+namespace Kv.Operator.Planning;
+
+/// <summary>A Kubernetes node and its zone, which is empty if unknown.</summary>
+public sealed record Place(string Node, string Zone);
+
+/// <summary>Comma-separated names. They are strings so that equal actions compare as equal.</summary>
+public sealed record AvoidedPlaces(string Nodes, string Zones);
+
+/// <summary>Where the voters run, and how a move would change that.
+///
+/// A node or zone is crowded if it holds more voters than the cluster can lose. A move must lower the number of such
+/// surplus voters, on nodes first and then in zones, so moves cannot go in circles. Nodes or zones count only if there
+/// are enough of them to end the crowding: three members in two zones are no safer than in one.</summary>
+internal sealed class Placement
+{
+    private readonly MemberContext[] _voters;
+    private readonly Place[] _targets;
+    private readonly int _tolerated;
+    private readonly bool _countsNodes;
+    private readonly bool _countsZones;
+
+    private Placement(PlanContext scene, MemberContext[] voters)
+    {
+        _voters = voters;
+        _tolerated = ToleratedOf(voters.Length);
+        Place[] used = [.. voters.Select(member => member.Place!)];
+        bool hasZones = used.All(place => place.Zone.Length > 0);
+        Place[] usable = [.. (scene.Observed.UsableNodes ?? []).Where(place => !hasZones || place.Zone.Length > 0)];
+        bool Suffice(Func<Place, string> domainOf) =>
+            used.Concat(usable).DistinctBy(domainOf).Count() * _tolerated >= voters.Length;
+        bool IsUsed(Place place) => used.Any(each => each.Node == place.Node);
+
+        _countsNodes = scene.Desired.SpreadsOverNodes && Suffice(place => place.Node);
+        _countsZones = scene.Desired.SpreadsOverZones && hasZones && Suffice(place => place.Zone);
+
+        // The nodes of a zone that have no member are all alike.
+        _targets =
+        [
+            .. usable.Where(place => !(scene.Desired.NeedsOwnNodes && IsUsed(place)))
+                .DistinctBy(place => IsUsed(place) ? place : place with { Node = "" }),
+        ];
+    }
+
+    /// <summary>The placement of the members that stay or are being moved; null unless all are on a node.</summary>
+    public static Placement? Of(PlanContext scene)
+    {
+        MemberContext[] voters = [.. scene.Ready, .. scene.Members.Where(each => each.IsMoving && each.IsVoter)];
+        return voters.All(member => member.Place is not null) ? new Placement(scene, voters) : null;
+    }
+
+    /// <summary>The number of voters that the cluster can lose.</summary>
+    public static int ToleratedOf(int voters) => voters - new Quorum(voters, voters).Size;
+
+    /// <summary>The member whose move helps most, preferably a new follower; null if no move helps.</summary>
+    public MemberContext? BestToMove() => _voters
+        .Where(CanImprove)
+        .OrderBy(member => _targets.Min(target => CrowdingAfter(member, target)))
+        .ThenBy(member => member.IsLeader)
+        .ThenByDescending(member => member.Record.Serial)
+        .FirstOrDefault();
+
+    public bool CanImprove(MemberContext member) => _targets.Any(target => Improves(member, target));
+
+    public bool Improves(MemberContext member, Place target) =>
+        CrowdingAfter(member, target).CompareTo(CrowdingAfter(member, member.Place!)) < 0;
+
+    /// <summary>The members' nodes and zones that are not among the best targets. Naming these instead of the targets
+    /// leaves the choice to the scheduler, and lets an autoscaler add a node.</summary>
+    public AvoidedPlaces? PlacesToAvoid(MemberContext member)
+    {
+        if (!CanImprove(member))
+            return null;
+        (int, int) least = _targets.Min(target => CrowdingAfter(member, target));
+        Place[] best = [.. _targets.Where(target => CrowdingAfter(member, target) == least)];
+        string Others(Func<Place, string> domainOf) => string.Join(
+            ',',
+            _voters.Select(voter => domainOf(voter.Place!)).Except(best.Select(domainOf))
+                .Order(StringComparer.Ordinal));
+        return new AvoidedPlaces(Others(place => place.Node), _countsZones ? Others(place => place.Zone) : "");
+    }
+
+    private (int Nodes, int Zones) CrowdingAfter(MemberContext moved, Place target)
+    {
+        int Surplus(Func<Place, string> domainOf) => _voters
+            .CountBy(member => domainOf(member == moved ? target : member.Place!))
+            .Sum(domain => Math.Max(0, domain.Value - _tolerated));
+        return (_countsNodes ? Surplus(place => place.Node) : 0, _countsZones ? Surplus(place => place.Zone) : 0);
+    }
+}

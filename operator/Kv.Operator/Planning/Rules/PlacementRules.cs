@@ -1,0 +1,72 @@
+namespace Kv.Operator.Planning.Rules;
+
+/// <summary>Moves a member off a node or zone whose loss would cost the quorum. A move is a replacement: the new member
+/// votes before the old one is removed. It therefore works with volumes that are tied to a node or zone, stops no
+/// voter, and can be cancelled at any time.</summary>
+public static class PlacementRules
+{
+    public static ClusterAction? Move(PlanContext scene)
+    {
+        bool isCalm = !scene.IsAdopting && scene.Quorum.AreAllHealthy && scene.DoViewsAgree;
+        if (!isCalm || !(scene.Now >= NextMoveAt(scene)) || Placement.Of(scene)?.BestToMove() is not { } member)
+            return null;
+        return new ClusterAction.EnterPhase(
+            member.Name,
+            MemberPhase.Replacing,
+            $"It moves away from the node {member.Place!.Node}, so that the loss of one node or zone does not cost " +
+            "the quorum.")
+        { Cause = ReplacementCause.Placement };
+    }
+
+    /// <summary>Keeps the old member if its move cannot succeed, or delays a repair. The joining rules then find one
+    /// member too many, and drop the new one.</summary>
+    public static ClusterAction? Cancel(PlanContext scene) =>
+        MoverOf(scene) is { } member && scene.Joiner is not { IsVoter: true } && WhyCancel(scene, member) is { } why
+            ? new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, $"Its move was cancelled, because {why}.")
+            : null;
+
+    /// <summary>Where a joining member must not run; null if no move is in progress.</summary>
+    internal static AvoidedPlaces? PlacesToAvoid(PlanContext scene) =>
+        MoverOf(scene) is { } member ? Placement.Of(scene)?.PlacesToAvoid(member) : null;
+
+    /// <summary>The earliest time for a move; null if the risk has not been reported yet. New pods postpone it, because
+    /// the next step of a drain may change the placement again.</summary>
+    internal static DateTimeOffset? NextMoveAt(PlanContext scene)
+    {
+        if (scene.Observed.AtRiskSince is not { } reported)
+            return null;
+        PlanTimeouts times = scene.Desired.Times;
+        DateTimeOffset settled =
+            scene.Ready.Select(member => member.Pod?.CreatedAt ?? reported).Append(reported).Max() + times.MoveAfter;
+        DateTimeOffset? retry = scene.Observed.Record.MoveFailedAt + times.BetweenMoves;
+        return retry > settled ? retry : settled;
+    }
+
+    /// <summary>The moving member whose replacement has not joined yet.</summary>
+    private static MemberContext? MoverOf(PlanContext scene) =>
+        scene.IsComplete ? null : scene.Members.FirstOrDefault(member => member is { IsMoving: true, IsVoter: true });
+
+    private static string? WhyCancel(PlanContext scene, MemberContext member)
+    {
+        PlanTimeouts times = scene.Desired.Times;
+        bool NeedsRepair(MemberContext each) =>
+            !each.HasData || scene.Now - each.Record.SilentSince >= times.SilentBeforeRestart;
+        if (scene.Ready.Append(member).FirstOrDefault(NeedsRepair) is { } sick)
+            return $"{sick.Name} needs repair";
+        if (scene.HasAlarm(AlarmKind.Corrupt))
+            return "a member has a CORRUPT alarm";
+
+        MemberContext? joiner = scene.Joiner;
+        TimeSpan age = scene.Now - member.Record.Since;
+        if (age >= times.LearnerDeadline)
+            return "its replacement did not catch up in time";
+        if (age >= times.MoveStartDeadline && joiner is not ({ Entry.HasStarted: true } or { Pod.StartedAt: not null }))
+            return $"its replacement did not start in time{joiner?.ProblemSuffix}";
+
+        if (scene.Observed.UsableNodes is null || Placement.Of(scene) is not { } placement)
+            return null;
+        if (joiner?.Place is { } place)
+            return placement.Improves(member, place) ? null : $"the node {place.Node} of its replacement is no better";
+        return placement.CanImprove(member) ? null : "no better node is left";
+    }
+}

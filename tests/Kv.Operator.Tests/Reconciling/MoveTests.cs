@@ -1,0 +1,143 @@
+using System.Text.Json;
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+/// <summary>Members that share a node or zone. The first letter of a node's name is its zone.</summary>
+public sealed class MoveTests
+{
+    [Theory]
+    [InlineData("a1 b1 c1", "d1", "Spread", "Spread", 0)]
+    [InlineData("a1 a1 b1", "c1", "SharedNode", "Spread", 1)]
+    [InlineData("a1 a1 a1", "a2 b1 c1", "SharedNode", "Spread", 2)]
+    [InlineData("a1 a2 b1", "a3 b2 c1", "SharedZone", "Spread", 1)]
+    [InlineData("a1 a1 a2", "a3", "SharedNode", "SingleZone", 1)]
+    [InlineData("a1 a1 a1 b1 c1", "", "SharedNode", "Spread", 1)]
+    [InlineData("a1 a1 b1 b1 c1", "d1", "Spread", "Spread", 0)]
+    [InlineData("a1 a1 a1", "", "SharedNode", "SharedNode", 0)]
+    [InlineData("a1 a1 a1", "a2", "SharedNode", "SharedNode", 0)]
+    [InlineData("a1 a2 a3", "b1 b2", "SingleZone", "SingleZone", 0)]
+    [InlineData("a1 a1", "b1", "TooFewMembers", "TooFewMembers", 0)]
+    public async Task Members_are_moved_only_as_far_as_it_helps(
+        string placed, string spare, string before, string after, int moves)
+    {
+        using Harness harness = await PlacedAsync(placed.Split(' '));
+        foreach (string node in spare.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            AddNode(harness, node);
+        Assert.Equal(before, ToleranceOf(harness).Reason);
+
+        await WaitAsync(harness, hours: 3);
+
+        Assert.Equal((after, moves), (ToleranceOf(harness).Reason, harness.CallFaultInjector.CountOf("remove")));
+        Assert.Equal(moves, harness.CallFaultInjector.CountOf("delete V1Pod"));
+        Assert.DoesNotContain(("Degraded", "True", "MemberReplacing"), harness.Reasons);
+    }
+
+    [Theory]
+    [InlineData("cordoned", "No available node")]
+    [InlineData("tainted", "No available node")]
+    [InlineData("down", "No available node")]
+    [InlineData("selector", "No available node")]
+    [InlineData("affinity", "sets an affinity")]
+    [InlineData("off", "turns spreading off")]
+    [InlineData("forbidden", "cannot list the nodes")]
+    public async Task No_member_is_moved_to_a_node_that_is_not_allowed(string obstacle, string message)
+    {
+        using Harness harness = await PlacedAsync("a1", "a1", "b1");
+        harness.CallFaultInjector.Forbid = call => obstacle == "forbidden" && call.What == "list V1Node";
+        AddNode(harness, "c1", node =>
+        {
+            node.Spec = new V1NodeSpec
+            {
+                Unschedulable = obstacle == "cordoned",
+                Taints = obstacle == "tainted" ? [new V1Taint { Key = "gpu", Effect = "NoSchedule" }] : null,
+            };
+            node.Status = new() { Conditions = [new() { Type = "Ready", Status = $"{obstacle != "down"}" }] };
+        });
+        harness.Change(cluster => cluster.Spec.Scheduling = obstacle switch
+        {
+            "selector" => new() { NodeSelector = new Dictionary<string, string> { ["disk"] = "fast" } },
+            "affinity" => new() { Affinity = JsonElement.Parse("{}") },
+            "off" => new SchedulingSpec { NodeSpread = SpreadRule.Off, ZoneSpread = SpreadRule.Off },
+            _ => null,
+        });
+
+        await WaitAsync(harness, hours: 2);
+
+        Assert.Equal(2, harness.CallFaultInjector.CountOf("add"));
+        Assert.Contains(message, ToleranceOf(harness).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, "did not start in time")]
+    [InlineData(false, "is no better")]
+    public async Task A_move_that_fails_keeps_the_member_and_is_retried_only_after_hours(bool isFull, string why)
+    {
+        using Harness harness = await PlacedAsync("a1", "a1", "b1");
+        AddNode(harness, "c1");
+        if (isFull)
+            harness.Kubelet.Troubles["demo-3"] = PodProblem.Unschedulable;
+        else
+            harness.Kubelet.Placements["demo-3"] = "b1";
+
+        await WaitAsync(harness, hours: 5);
+        Assert.Contains(harness.Events, each => each.Contains(why, StringComparison.Ordinal));
+        Assert.Equal(
+            ["data-demo-0", "data-demo-1", "data-demo-2"],
+            harness.Api.All<V1PersistentVolumeClaim>().Select(claim => claim.Name()));
+        Assert.Equal(4, harness.Cluster!.Status.NextMember);
+
+        await WaitAsync(harness, hours: 4);
+        Assert.Equal("Spread", ToleranceOf(harness).Reason);
+    }
+
+    [Fact]
+    public async Task A_new_operator_reports_a_crowded_cluster_for_ten_minutes_before_it_moves_a_member()
+    {
+        using Harness harness = await PlacedAsync("a1", "a1", "b1");
+        AddNode(harness, "c1");
+        harness.Clock.Advance(TimeSpan.FromDays(30));
+        harness.Change(cluster => cluster.Status.Conditions = []);
+        harness.RestartOperator();
+
+        await harness.RunAsync(minutes: 9);
+        Assert.Equal(3, harness.Cluster!.Status.NextMember);
+        await harness.RunAsync(minutes: 6);
+
+        Assert.Equal("Spread", ToleranceOf(harness).Reason);
+    }
+
+    /// <summary>Returns a ready cluster with one member on each of these nodes.</summary>
+    internal static async Task<Harness> PlacedAsync(params string[] nodes)
+    {
+        var harness = new Harness(nodes.Length);
+        foreach (string node in nodes.Distinct())
+            AddNode(harness, node);
+        foreach ((int serial, string node) in nodes.Index())
+            harness.Kubelet.Placements[$"demo-{serial}"] = node;
+        await harness.SettleAsync();
+        return harness;
+    }
+
+    private static async Task WaitAsync(Harness harness, int hours)
+    {
+        for (int hour = 0; hour < hours; hour++)
+        {
+            harness.Clock.Advance(TimeSpan.FromHours(1));
+            await harness.SettleAsync();
+        }
+    }
+
+    private static V1Condition ToleranceOf(Harness harness) =>
+        harness.Cluster!.Status.Conditions!.Single(each => each.Type == "FaultTolerant");
+
+    private static void AddNode(Harness harness, string name, Action<V1Node>? change = null)
+    {
+        var node = new V1Node { Metadata = new() { Name = name } };
+        node.SetLabel("topology.kubernetes.io/zone", name[..1]);
+        change?.Invoke(node);
+        harness.Api.Add(node);
+    }
+}
