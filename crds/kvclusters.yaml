@@ -316,7 +316,7 @@ spec:
                 type: object
                 properties:
                   allowSingleMemberEviction:
-                    description: If true, the pod of a single-member cluster can be evicted. Eviction causes downtime but no data loss.
+                    description: If true, the pod of a single-member cluster can be evicted, which causes downtime. A member whose volume is local to its node is never evicted, because its data would be lost with the node.
                     type: boolean
                     default: true
                   enabled:
@@ -571,6 +571,12 @@ spec:
                 description: Settings of the automatic replacement of members.
                 type: object
                 properties:
+                  moveAfterSeconds:
+                    description: Seconds that a quorum of the members must share a node or zone before the operator moves one of them. Defaults to 600.
+                    type: integer
+                    format: int32
+                    minimum: 1
+                    maximum: 31536000
                   nodeTimeoutSeconds:
                     description: Seconds that a member must be unhealthy on a Kubernetes node that is down before the operator replaces it. Defaults to 600.
                     type: integer
@@ -1169,6 +1175,10 @@ spec:
                 description: Time when the operator last compacted the key history because a database was full.
                 type: string
                 format: date-time
+              compactedRevision:
+                description: Revision of the store at that compaction.
+                type: integer
+                format: int64
               conditions:
                 description: Conditions of the cluster, such as Available, Ready, Progressing and Degraded.
                 type: array
@@ -1245,6 +1255,9 @@ spec:
                       maxItems: 4
                       items:
                         type: string
+                    cause:
+                      description: "Why the member is being replaced: BadData, Unhealthy, JoinAborted or Placement."
+                      type: string
                     dbSize:
                       description: Approximate size of the database file, in bytes. Updated when it changes by more than 10%.
                       type: integer
@@ -1315,6 +1328,10 @@ spec:
               message:
                 description: What the operator is doing or waiting for.
                 type: string
+              moveFailedAt:
+                description: Time when the operator last cancelled a move of a member to another node.
+                type: string
+                format: date-time
               nextMember:
                 description: Number that the next new member gets in its name. Numbers are never reused.
                 type: integer
@@ -1382,6 +1399,10 @@ spec:
                   survivor:
                     description: Name of the surviving member that the cluster is rebuilt from.
                     type: string
+              replacingSince:
+                description: Time when the operator began to replace a failed member. Unset once the replacement votes.
+                type: string
+                format: date-time
               replicas:
                 description: Number of members, including those that are joining and excluding those that are being removed.
                 type: integer

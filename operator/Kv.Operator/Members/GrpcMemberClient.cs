@@ -298,6 +298,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             IsLearner = status.IsLearner,
             RaftIndex = status.RaftIndex,
             AppliedIndex = status.RaftAppliedIndex,
+            Revision = status.Header.Revision,
             Term = status.RaftTerm,
             ServesReads = members is not null,
             MembersSeen = members is null ? "" : SeenIn(members),

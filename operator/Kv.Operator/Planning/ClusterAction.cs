@@ -127,9 +127,9 @@ public abstract record ClusterAction(string Why)
     {
         internal bool IsEndOfJoining { get; init; }
 
-        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
-            record.ExpectingChange()
-                .Change(Member, member => member with { Phase = Phase, Since = now, Reason = Why });
+        public ReplacementCause? Cause { get; init; }
+
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record.Enter(this, now);
     }
 
     public sealed record Forget(string Member, string Why) : ClusterAction(Why)
@@ -153,7 +153,7 @@ public abstract record ClusterAction(string Why)
                 // The survivor becomes a regular voter, regardless of its previous phase.
                 RecoveryStep.Forcing => next.Change(
                     record.Recovery.Survivor,
-                    member => member with { Phase = MemberPhase.Ready, Since = now, Reason = Why }),
+                    member => member with { Phase = MemberPhase.Ready, Cause = null, Since = now, Reason = Why }),
 
                 // Clear the ID so that a new cluster can form.
                 RecoveryStep.Seeding => next with { ClusterId = 0 },
@@ -248,7 +248,11 @@ public abstract record ClusterAction(string Why)
     public sealed record DeleteVolume(string Member, string Uid, string Version, string Why) : ClusterAction(Why);
 
     public sealed record CreatePod(string Member, PodStart Start, string InitialCluster, string Why)
-        : ClusterAction(Why);
+        : ClusterAction(Why)
+    {
+        /// <summary>Where the pod must not run; null unless it replaces a member that is being moved.</summary>
+        public AvoidedPlaces? Avoids { get; init; }
+    }
 
     /// <summary>Labels the pod so that the client Service selects it.</summary>
     public sealed record OpenToClients(string Member, string Uid, string Why) : ClusterAction(Why);
@@ -280,8 +284,8 @@ public abstract record ClusterAction(string Why)
                 : changed with { MembersBeforeRoll = ClusterRecord.FormatRoll(RollsTo, MembersNow) };
         }
 
-        /// <summary>Counts the restart only after it has happened, because too many restarts get a member replaced and
-        /// its data deleted.</summary>
+        /// <summary>Counts the restart only after it has happened, because too many restarts get a member replaced.
+        /// </summary>
         public override ClusterRecord RecordResult(ClusterRecord record, DateTimeOffset now) => IsRepair
             ? record.Change(Member, member => member with { Restarts = member.Restarts + 1, RestartedAt = now })
             : record;
@@ -315,8 +319,10 @@ public abstract record ClusterAction(string Why)
     /// failed one frees no space.</summary>
     public sealed record Compact(string Why) : ClusterAction(Why)
     {
+        internal long Revision { get; init; }
+
         public override ClusterRecord RecordResult(ClusterRecord record, DateTimeOffset now) =>
-            record with { CompactedAt = now };
+            record with { CompactedAt = now, CompactedRevision = Revision };
     }
 
     public sealed record Defragment(string Member, string Why) : ClusterAction(Why)

@@ -121,6 +121,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         bool isReady = seen.Observed.Record.Find(create.Member) is { Phase: MemberPhase.Ready };
         bool isServing = isReady && create.Start != PodStart.Survive;
         V1Pod pod = MemberPod.Build(layout, create.Member, create.Start, create.InitialCluster, isServing);
+        Spread.Avoid(pod, create.Avoids);
         bool isCopy = seen.Observed.Volumes.Any(volume => volume.Member == create.Member && volume.IsChosenCopy);
         if (create.Start == PodStart.FormCluster && isCopy)
             VolumePreparation.Detach(pod, layout, create.Member);

@@ -49,7 +49,8 @@ public sealed class ClusterObserver(
         }
 
         IReadOnlyList<MemberEntry>? members = MembersOf(layout, reports);
-        (IReadOnlyList<ObservedPod> podsFound, HashSet<string> stranded) = await FindAsync(layout, pods, volumes, stop);
+        (IReadOnlyList<ObservedPod> podsFound, HashSet<string> stranded) =
+            await FindAsync(layout, pods, volumes, memory.Starts, stop);
         ObservedVolume[] volumesFound =
         [
             .. volumes.Select(claim => Read(claim, layout))
@@ -77,10 +78,10 @@ public sealed class ClusterObserver(
             LeaderMoveFailures = memory.LeaderMoveFailures,
             CompactionFailure = memory.CompactionFailure,
             SnapshotProblem = problem,
+            IsLastMemberPinned = memory.LastMember.IsPinned,
             UpgradeSnapshot = await UpgradeSnapshots.FindAsync(client, layout, wanted, record, stop),
         };
-        found = found with { IsSnapshotRunning = await IsSnapshotRunningAsync(layout, wanted, found, stop) };
-        return new Observation(pods, volumes, endpoints, found)
+        return new Observation(pods, volumes, endpoints, await AddOnDemandAsync(layout, wanted, found, pods, stop))
         {
             Snapshot = snapshot,
             CertificatesEndAt = certificates.EndsAt,
@@ -126,6 +127,14 @@ public sealed class ClusterObserver(
         }
     }
 
+    /// <summary>Adds the facts that only some plans need.</summary>
+    private async Task<ObservedCluster> AddOnDemandAsync(
+        ClusterLayout layout, DesiredCluster wanted, ObservedCluster found, List<V1Pod> pods, CancellationToken stop)
+    {
+        found = found with { IsSnapshotRunning = await IsSnapshotRunningAsync(layout, wanted, found, stop) };
+        return await PlacementReader.AddAsync(layout, new PlanContext(wanted, found), pods, zones.Schedulable, stop);
+    }
+
     /// <summary>Checked only when a defragmentation is due, because nothing else waits for snapshots.</summary>
     private async Task<bool> IsSnapshotRunningAsync(
         ClusterLayout layout, DesiredCluster wanted, ObservedCluster found, CancellationToken stop)
@@ -142,6 +151,7 @@ public sealed class ClusterObserver(
         ClusterLayout layout,
         List<V1Pod> pods,
         List<V1PersistentVolumeClaim> volumes,
+        StartDelays starts,
         CancellationToken stop)
     {
         var found = new List<ObservedPod>();
@@ -159,6 +169,7 @@ public sealed class ClusterObserver(
             V1PersistentVolumeClaim? claim =
                 volumes.Find(each => each.Name() == ClusterLayout.VolumeNameOf(pod.Name()));
             read = await UnboundVolumes.ExplainAsync(read, claim, client, stop);
+            read = await starts.ExplainAsync(read, pod, client, clock.GetUtcNow(), stop);
             (bool? isStranded, DateTimeOffset? downSince) =
                 await new StrandedVolumes(client, clock).FindAsync(read, pod, claim, stop);
             downSince ??= await new NodeHealth(client, clock).DownSinceAsync(read, pod, stop);

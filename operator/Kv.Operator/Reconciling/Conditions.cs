@@ -32,6 +32,7 @@ public static class Conditions
         ["quorum"] = "QuorumLost",
         ["corrupt member"] = "Repairing",
         ["full store"] = "MakingRoom",
+        ["cancel a move"] = "Repairing",
         ["finish removal"] = "Removing",
         ["finish joining"] = "Joining",
         ["open to clients"] = "Joining",
@@ -59,6 +60,7 @@ public static class Conditions
         ["remains"] = "Removing",
         ["needless recovery"] = AllAsWanted,
         ["unready pods"] = "Joining",
+        ["move"] = "Repairing",
     };
 
     /// <summary>Maps a planning rule to its condition reason or phase.</summary>
@@ -84,6 +86,8 @@ public static class Conditions
         Updated(writer, scene);
         Storage(writer, scene);
         Adoption(writer, scene);
+        if (FaultTolerance.Of(scene, status) is { } tolerance)
+            writer.Set(FaultTolerance.ConditionType, tolerance.IsTolerant, tolerance.Reason, tolerance.Message);
         writer.Set(Exposure.ConditionType, exposure.IsOpen, exposure.Reason, exposure.Message);
         status.Conditions = [.. writer.Written, .. OfSchedules(status)];
     }
@@ -126,6 +130,8 @@ public static class Conditions
             writer.Set("Degraded", true, $"Pod{troubled.Pod!.Trouble}", NotRunning(troubled.Pod));
         else if (silent is not null)
             writer.Set("Degraded", true, "MemberDown", $"{silent.Name} is unhealthy. Check its pod and its log.");
+        else if (scene.IsReplacing)
+            writer.Set("Degraded", true, "MemberReplacing", "A member has failed. Its replacement does not vote yet.");
         else if (adoptionDelay is not null)
             writer.Set("Degraded", true, "AdoptionDelayed", adoptionDelay);
         else
