@@ -95,7 +95,7 @@ public sealed class NodeCommands
         var running = new SnapshotCommands(_output, _error);
         return new Command("snapshot", "Manages etcd node snapshots")
         {
-            status, restore.Build(DoAsync), running.Take(), running.Delete(),
+            status, restore.Build(DoAsync), running.Take(), running.Delete(), running.Latest(),
         };
     }
 

@@ -107,6 +107,29 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         return command;
     }
 
+    public Command Latest()
+    {
+        var folder = new Option<string>("--in")
+        {
+            Description = "folder to search, with its subfolders: file:///folder or s3://bucket/prefix",
+            Required = true,
+        };
+        var before = new Option<DateTimeOffset?>("--before")
+        {
+            Description = "ignore snapshots written at or after this time, such as 2026-01-31T12:00:00Z",
+        };
+        var command = new Command("latest", "Counts the snapshots in a folder and prints the newest")
+        {
+            folder, before, _s3Endpoint, _s3Region, _messageFile,
+        };
+        command.SetAction((parsed, stop) => DoAsync(parsed, async () => (await LatestSnapshot.FindAsync(
+            SnapshotStorageFactory.ParseLocation(parsed.GetRequiredValue(folder)),
+            parsed.GetValue(before),
+            new S3Settings(parsed.GetValue(_s3Endpoint), parsed.GetValue(_s3Region)),
+            stop)).ToJson()));
+        return command;
+    }
+
     private ISnapshotStorage Open(ParseResult parsed, Option<string> location) => SnapshotStorageFactory.Open(
         SnapshotStorageFactory.ParseLocation(parsed.GetRequiredValue(location)),
         new S3Settings(parsed.GetValue(_s3Endpoint), parsed.GetValue(_s3Region)));

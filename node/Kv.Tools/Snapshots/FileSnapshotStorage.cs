@@ -19,7 +19,10 @@ internal sealed class FileSnapshotStorage(string path) : ISnapshotStorage
     private readonly string _partial = Beside(path, "partial");
     private readonly string _deleted = Beside(path, "deleted");
 
-    public string Location { get; } = "file://" + string.Join('/', path.Split('/').Select(Uri.EscapeDataString));
+    public string Location { get; } = UrlOf(path);
+
+    public static string UrlOf(string path) =>
+        "file://" + string.Join('/', path.Split('/').Select(Uri.EscapeDataString));
 
     public Task<StoredSnapshotInfo?> FindAsync(CancellationToken stop) => Task.FromResult(Find());
 

@@ -175,6 +175,20 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
             await CallAsync("delete", async () => await _client.DeleteObjectAsync(_bucket, _key, stop));
     }
 
+    /// <summary>Reports the URL and time of every object whose key starts with this storage's key.</summary>
+    public async Task ListAsync(Action<string, DateTime> onFound, CancellationToken stop)
+    {
+        var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = _key };
+        do
+        {
+            ListObjectsV2Response page = await CallAsync("list", () => _client.ListObjectsV2Async(request, stop));
+            foreach (S3Object stored in page.S3Objects ?? [])
+                onFound($"s3://{_bucket}/{stored.Key}", stored.LastModified?.ToUniversalTime() ?? DateTime.UnixEpoch);
+            request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
+        }
+        while (request.ContinuationToken is not null);
+    }
+
     public void Dispose() => _client.Dispose();
 
     /// <summary>A HEAD response has no body, so a GET is needed to distinguish a missing permission from invalid

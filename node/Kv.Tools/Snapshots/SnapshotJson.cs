@@ -8,6 +8,7 @@ namespace Kv.Tools.Snapshots;
 /// reflection.</summary>
 [JsonSerializable(typeof(SnapshotLabel))]
 [JsonSerializable(typeof(TakenSnapshot))]
+[JsonSerializable(typeof(LatestSnapshot))]
 [JsonSerializable(typeof(SnapshotError))]
 internal sealed partial class SnapshotJson : JsonSerializerContext
 {
