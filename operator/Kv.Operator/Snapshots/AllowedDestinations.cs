@@ -1,4 +1,5 @@
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
@@ -16,6 +17,12 @@ internal static class AllowedDestinations
             listed.Any(each =>
                 IsSameStore(each, wanted) && FolderOf(wanted).StartsWith(FolderOf(each), StringComparison.Ordinal));
     }
+
+    /// <summary>Whether an existing snapshot shows that the cluster was allowed to use the bucket. A restored one does
+    /// not, because its status comes from an annotation, which the creator of a KvSnapshot can write.</summary>
+    public static bool IsProvenBy(V1KvSnapshot existing, ClusterLayout layout, SnapshotDestination wanted) =>
+        SnapshotReport.IsGood(existing) && existing.Status.Restored != true &&
+        IsSameStore(existing.Spec.Destination, wanted) && SnapshotLineage.IsOf(existing, layout);
 
     public static string Describe(SnapshotDestination destination) => destination.S3 is { } s3
         ? $"s3://{s3.Bucket}/{FolderOf(destination)} at {ServiceOf(s3)}"

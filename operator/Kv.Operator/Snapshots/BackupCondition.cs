@@ -43,7 +43,8 @@ internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
     private static string CauseOf(IEnumerable<V1KvSnapshot> snapshots)
     {
         V1KvSnapshot? last = snapshots.Where(each => each.DeletionTimestamp() is null)
-            .OrderBy(each => each.CreationTimestamp()).ThenBy(each => each.Name(), StringComparer.Ordinal)
+            .OrderBy(each => each.Status?.Restored == true ? Retention.TimeOf(each) : each.CreationTimestamp())
+            .ThenBy(each => each.Name(), StringComparer.Ordinal)
             .LastOrDefault();
         return last?.Status is { Phase: SnapshotReport.Pending or SnapshotReport.Failed, Message.Length: > 0 } status
             ? $" The KvSnapshot {last.Name()} is in phase {status.Phase}: {status.Message}"

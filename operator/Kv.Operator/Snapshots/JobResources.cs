@@ -1,4 +1,6 @@
 using k8s.Models;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
 
@@ -6,6 +8,8 @@ namespace Kv.Operator.Snapshots;
 /// database, and a quota that requires limits requires them of the members too.</summary>
 internal static class JobResources
 {
+    private const string Ephemeral = "ephemeral-storage";
+
     private static readonly Dictionary<string, ResourceQuantity> Small = new()
     {
         ["cpu"] = "100m",
@@ -22,6 +26,26 @@ internal static class JobResources
             each => new[] { each.Value, requests?.GetValueOrDefault(each.Key), limits?.GetValueOrDefault(each.Key) }
                 .MinBy(amount => amount?.ToDecimal())!);
         return [new() { Limits = limits, Requests = small }, new() { Limits = limits, Requests = requests }, new()];
+    }
+
+    /// <summary>The ephemeral storage to request for a snapshot that is written to an emptyDir. It is null if GKE
+    /// Autopilot's default is enough, because some kubelets offer no ephemeral storage to the scheduler.</summary>
+    public static ResourceQuantity? ScratchOf(V1KvCluster cluster)
+    {
+        // The status ignores growth of up to a tenth, and the database may grow until the Job runs.
+        long largest = cluster.Status?.Members?.Max(member => member.DbSize) ?? 0;
+        long mebibytes = ((largest + (largest / 4)) >> 20) + 256;
+        return mebibytes > 1024 ? new ResourceQuantity($"{mebibytes}Mi") : null;
+    }
+
+    /// <returns>Null if the resources already mention ephemeral storage.</returns>
+    public static V1ResourceRequirements? WithScratch(V1ResourceRequirements resources, ResourceQuantity scratch)
+    {
+        if (resources.Requests?.ContainsKey(Ephemeral) == true || resources.Limits?.ContainsKey(Ephemeral) == true)
+            return null;
+        V1ResourceRequirements larger = KubernetesJson.Clone(resources);
+        (larger.Requests ??= new Dictionary<string, ResourceQuantity>())[Ephemeral] = scratch;
+        return larger;
     }
 
     // Not ephemeral storage: unlike a member, the Job may write the whole database there.

@@ -16,6 +16,15 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
 
     public bool HasPods { get; private init; }
 
+    /// <summary>The message of the container that succeeded; null if none has.</summary>
+    public string? Output { get; private init; }
+
+    /// <summary>Whether our container has exited in any pod.</summary>
+    public bool HasEnded { get; private init; }
+
+    /// <summary>Whether kv-node ran the command and reported why it failed.</summary>
+    public bool HasReportedError { get; private init; }
+
     /// <summary>A pod in which our container has exited while a sidecar still runs.</summary>
     public V1Pod? LingeringPod { get; private init; }
 
@@ -32,6 +41,9 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         {
             HasSucceeded = succeeded is not null,
             HasPods = own.Length > 0,
+            Output = succeeded is null ? null : StateOf(succeeded)!.Terminated!.Message,
+            HasEnded = own.Any(pod => StateOf(pod)?.Terminated is not null),
+            HasReportedError = own.Any(pod => Read(StateOf(pod)?.Terminated?.Message)?.Error is not null),
             LingeringPod = own.FirstOrDefault(IsLingering),
         };
     }

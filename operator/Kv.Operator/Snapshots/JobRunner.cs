@@ -1,3 +1,4 @@
+using System.Net;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
@@ -14,8 +15,20 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     public async Task StartAsync(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
     {
         V1Container container = job.Spec.Template.Spec!.Containers![0];
-        container.Resources = snapshot.Spec.Resources ?? layout.Spec.Snapshots?.Resources;
-        container.Resources ??= await ChooseResourcesAsync(job, layout, stop);
+        V1ResourceRequirements[] choices = (snapshot.Spec.Resources ?? layout.Spec.Snapshots?.Resources) is { } given
+            ? [given]
+            : JobResources.DefaultsFor(layout.Spec.Resources);
+        bool usesScratch = snapshot.Spec.Destination.S3 is not null && job.Name() == SnapshotNames.TakeJobOf(snapshot);
+        if (usesScratch && JobResources.ScratchOf(layout.Cluster) is { } scratch)
+        {
+            choices =
+            [
+                .. choices.Select(each => JobResources.WithScratch(each, scratch)).OfType<V1ResourceRequirements>(),
+                .. choices,
+            ];
+        }
+
+        container.Resources = choices is [var only] ? only : await ChooseResourcesAsync(job, choices, stop);
         try
         {
             await client.CreateAsync(job, new WriteOptions { FieldManager = Names.FieldManager }, stop);
@@ -23,6 +36,22 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         catch (KubernetesException there) when (there.IsAlreadyExists)
         {
             // An earlier reconcile created it.
+        }
+    }
+
+    /// <returns>Why the API server rejected the Job; null if it exists now.</returns>
+    public async Task<string?> TryStartAsync(
+        V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    {
+        try
+        {
+            await StartAsync(job, snapshot, layout, stop);
+            return null;
+        }
+        catch (KubernetesException refused) when (
+            refused.IsInvalid || refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
+        {
+            return $"The API server rejected the snapshot's Job: {refused.Status.Message}";
         }
     }
 
@@ -42,11 +71,10 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             await client.DeleteAsync(pod, stop);
     }
 
-    /// <summary>The first default that the namespace's quotas and LimitRanges admit.</summary>
+    /// <summary>The first choice that the namespace's quotas and LimitRanges admit.</summary>
     private async Task<V1ResourceRequirements> ChooseResourcesAsync(
-        V1Job job, ClusterLayout layout, CancellationToken stop)
+        V1Job job, V1ResourceRequirements[] choices, CancellationToken stop)
     {
-        V1ResourceRequirements[] choices = JobResources.DefaultsFor(layout.Spec.Resources);
         var pod = new V1Pod
         {
             Metadata = new V1ObjectMeta

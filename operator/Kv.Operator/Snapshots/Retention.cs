@@ -29,7 +29,8 @@ public static class Retention
         return [.. failed, .. good];
     }
 
-    /// <summary>The snapshot's completion time, or else its creation time.</summary>
-    public static DateTime TimeOf(V1KvSnapshot snapshot) =>
-        snapshot.Status?.CompletedAt ?? snapshot.CreationTimestamp() ?? DateTime.UnixEpoch;
+    /// <summary>The snapshot's completion time, or else its creation time. That says nothing about the age of a
+    /// restored snapshot.</summary>
+    public static DateTime TimeOf(V1KvSnapshot snapshot) => snapshot.Status?.CompletedAt ??
+        (snapshot.Status?.Restored == true ? null : snapshot.CreationTimestamp()) ?? DateTime.UnixEpoch;
 }

@@ -2,14 +2,22 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
 /// <summary>Creates scheduled KvSnapshots one at a time and deletes expired ones. A due run is saved in the status
 /// before its snapshot is created. The snapshot's name is derived from the due time, so it is created only once.
 /// </summary>
-public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents events, TimeProvider clock)
+public sealed class ScheduleReconciler(
+    IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
+    private readonly ForeignBackups _foreign = new(client, clock);
+
+    /// <summary>Whether this reconciler writes the condition.</summary>
+    public static bool Writes(V1Condition condition) =>
+        condition.Type is SchedulePlan.ConditionType or ForeignBackups.ConditionType;
+
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken stop)
@@ -19,14 +27,22 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
             return null;
         if (cluster.Spec.Snapshots is null)
         {
-            await WriteAsync(cluster, status: null, condition: null, stop);
+            await WriteAsync(cluster, status: null, [], stop);
             return null;
         }
 
-        V1KvSnapshot[] snapshots = await FindAsync(cluster, SnapshotNames.ScheduleLabel, stop);
-        V1KvSnapshot[] upgrades = await FindAsync(cluster, SnapshotNames.UpgradeLabel, stop);
+        var layout = new ClusterLayout(cluster, defaults);
+        V1KvSnapshot[] snapshots = await FindAsync(layout, SnapshotNames.ScheduleLabel, stop);
+        V1KvSnapshot[] upgrades = await FindAsync(layout, SnapshotNames.UpgradeLabel, stop);
         var plan = SchedulePlan.Make(cluster, snapshots, upgrades, clock.GetUtcNow());
-        await WriteAsync(cluster, plan.Status, plan.Condition, stop);
+        DestinationCheck check = await _foreign.CheckAsync(layout, stop);
+        plan.Status.DestinationCheckedAt = check.CheckedAt;
+        await WriteAsync(cluster, plan.Status, [plan.Condition, check.Condition], stop);
+        if (check.Condition is { Status: "True" } found && ForeignBackups.ConditionOf(cluster)?.Status != "True")
+            events.Publish(cluster, isWarning: true, ForeignBackups.ConditionType, found.Message ?? "");
+        if (check.Finished is { } job)
+            await client.DeleteAsync(job, "Background", stop);
+
         bool isToBeMade = plan.Status.Current is { } current && snapshots.All(each => each.Name() != current);
         if (isToBeMade)
             await MakeAsync(cluster, plan.Status, stop);
@@ -36,21 +52,27 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
             await DeleteAsync(cluster, misplaced, "SnapshotReplaced", text, stop);
         }
 
-        foreach (V1KvSnapshot expired in await UnreadAsync(cluster, plan.Expired, stop))
+        // A restored snapshot expires only once its file can be deleted with it.
+        V1KvSnapshot[] due =
+        [
+            .. plan.Expired.Where(each =>
+                !SnapshotReport.IsGood(each) || SnapshotLineage.FindDoubt(each, layout) is null),
+        ];
+        foreach (V1KvSnapshot expired in await UnreadAsync(cluster, due, stop))
         {
             string text = $"Deleting the snapshot {expired.Name()} according to the retention policy.";
             await DeleteAsync(cluster, expired, "SnapshotExpired", text, stop);
         }
 
-        return plan.Recheck;
+        return check.Recheck ?? plan.Recheck;
     }
 
     /// <summary>Filters out snapshots in use by a restore. Checks all clusters in the namespace, because any of them
     /// may restore from one.</summary>
     private async Task<IReadOnlyList<V1KvSnapshot>> UnreadAsync(
-        V1KvCluster cluster, IReadOnlyList<V1KvSnapshot> snapshots, CancellationToken stop)
+        V1KvCluster cluster, V1KvSnapshot[] snapshots, CancellationToken stop)
     {
-        if (snapshots.Count == 0)
+        if (snapshots.Length == 0)
             return [];
         IList<V1KvCluster> clusters =
             await client.ListAsync<V1KvCluster>(cluster.Namespace(), cancellationToken: stop);
@@ -64,12 +86,19 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
         await client.DeleteAsync(snapshot, stop);
     }
 
-    /// <summary>Lists this cluster's snapshots, excluding those of an earlier cluster with the same name.</summary>
-    private async Task<V1KvSnapshot[]> FindAsync(V1KvCluster cluster, string label, CancellationToken stop)
+    /// <summary>Lists this cluster's snapshots, excluding those of another cluster with the same name. A restored
+    /// snapshot counts once it has its status back: until then it would look like a run in progress.</summary>
+    private async Task<V1KvSnapshot[]> FindAsync(ClusterLayout layout, string label, CancellationToken stop)
     {
         IList<V1KvSnapshot> found =
-            await client.ListAsync<V1KvSnapshot>(cluster.Namespace(), $"{label}={cluster.Name()}", stop);
-        return [.. found.Where(each => each.GetAnnotation(Names.ClusterUid) == cluster.Uid())];
+            await client.ListAsync<V1KvSnapshot>(layout.Namespace, $"{label}={layout.Name}", stop);
+        bool IsBeingRestored(V1KvSnapshot each) => SnapshotAdoption.IsDue(each) || (!SnapshotReport.IsOver(each) &&
+            (each.Status?.Restored == true || each.GetAnnotation(Names.ClusterUid) != layout.Uid));
+        return
+        [
+            .. found.Where(each => each.GetAnnotation(Names.ClusterUid) is not null &&
+                SnapshotLineage.IsOf(each, layout) && !IsBeingRestored(each)),
+        ];
     }
 
     private async Task MakeAsync(V1KvCluster cluster, KvScheduleStatus status, CancellationToken stop)
@@ -114,15 +143,15 @@ public sealed class ScheduleReconciler(IKubernetesClient client, ISnapshotEvents
 
     /// <summary>Writes the schedule's part of the status if it changed, and preserves the rest.</summary>
     private async Task WriteAsync(
-        V1KvCluster cluster, KvScheduleStatus? status, V1Condition? condition, CancellationToken stop)
+        V1KvCluster cluster, KvScheduleStatus? status, V1Condition?[] own, CancellationToken stop)
     {
         V1KvCluster changed = KubernetesJson.Clone(cluster);
         changed.Status ??= new KvClusterStatus();
         changed.Status.Snapshots = status;
         V1Condition[] conditions =
         [
-            .. (changed.Status.Conditions ?? []).Where(each => each.Type != SchedulePlan.ConditionType),
-            .. condition is null ? [] : new[] { condition },
+            .. (changed.Status.Conditions ?? []).Where(each => !Writes(each)),
+            .. own.OfType<V1Condition>(),
         ];
         if (conditions.Length > 0 || changed.Status.Conditions is not null)
             changed.Status.Conditions = conditions;

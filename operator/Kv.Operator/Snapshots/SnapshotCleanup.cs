@@ -25,7 +25,15 @@ public sealed class SnapshotCleanup(
     /// <returns>When to check the Job again; null if it is finished or is of another kind.</returns>
     public async Task<TimeSpan?> FollowAsync(V1Job job, CancellationToken stop)
     {
-        if (job.DeletionTimestamp() is not null || SnapshotOf(job) is not { } snapshot)
+        if (job.DeletionTimestamp() is not null)
+            return null;
+        if (IsRestored(job))
+        {
+            await client.DeleteAsync(job, "Background", stop);
+            return null;
+        }
+
+        if (SnapshotOf(job) is not { } snapshot)
             return null;
         string location = SnapshotStorage.Of(snapshot).Location;
         string advice = $"To keep the file {location}, delete the Job {job.Name()}.";
@@ -67,7 +75,10 @@ public sealed class SnapshotCleanup(
     /// <returns>False while the Job that takes the snapshot may still write the file.</returns>
     internal async Task<bool> StartAsync(V1KvSnapshot snapshot, string? reasonToKeep, CancellationToken stop)
     {
-        reasonToKeep ??= SnapshotRemoval.FindOtherDeleter(snapshot, await ClusterOfAsync(snapshot, stop));
+        V1KvCluster? cluster = await ClusterOfAsync(snapshot, stop);
+        reasonToKeep ??= SnapshotRemoval.FindOtherDeleter(snapshot, cluster) ??
+            SnapshotLineage.FindDoubt(snapshot, new ClusterLayout(cluster ?? new V1KvCluster(), defaults)) ??
+            await FindSuccessorAsync(snapshot, stop);
         if (reasonToKeep is not null)
         {
             events.Publish(snapshot, isWarning: false, "SnapshotRetained",
@@ -100,6 +111,19 @@ public sealed class SnapshotCleanup(
         return jobs.FirstOrDefault(job => SnapshotOf(job) is { } old && PlaceOf(old) == PlaceOf(snapshot));
     }
 
+    /// <summary>A restored Job has lost its owner, or is in another namespace than it was made for. It would repeat
+    /// its work on a file that may now be needed.</summary>
+    private static bool IsRestored(V1Job job) => job.GetAnnotation(DeletedSnapshot) is { } json
+        ? KubernetesJson.Deserialize<V1KvSnapshot>(json).Namespace() is { } origin && origin != job.Namespace()
+        : job.GetLabel(SnapshotNames.JobLabel) == job.Name() && job.OwnerReferences() is null or [];
+
+    /// <summary>A forced replace deletes a KvSnapshot and creates it again with the same record.</summary>
+    private async Task<string?> FindSuccessorAsync(V1KvSnapshot snapshot, CancellationToken stop) =>
+        await client.GetAsync<V1KvSnapshot>(snapshot.Name(), snapshot.Namespace(), stop) is { } successor &&
+        SnapshotRecord.Read(successor)?.Status.Owner == (snapshot.Status.Owner ?? snapshot.Uid())
+            ? "the KvSnapshot was created again"
+            : null;
+
     private async Task CreateJobAsync(V1KvSnapshot snapshot, string name, CancellationToken stop)
     {
         if (await _obstacles.FindAtDestinationAsync(snapshot, stop) is { Reason: "ClaimMissing" })
@@ -113,9 +137,9 @@ public sealed class SnapshotCleanup(
         job.SetLabel(DeletedSnapshot, "true");
         job.SetAnnotation(DeletedSnapshot, KubernetesJson.Serialize(new V1KvSnapshot
         {
-            Metadata = new V1ObjectMeta { Name = snapshot.Name(), Uid = snapshot.Uid() },
+            Metadata = new() { Name = snapshot.Name(), NamespaceProperty = snapshot.Namespace(), Uid = snapshot.Uid() },
             Spec = snapshot.Spec,
-            Status = new KvSnapshotStatus { Location = snapshot.Status?.Location },
+            Status = new KvSnapshotStatus { Location = snapshot.Status?.Location, Owner = snapshot.Status?.Owner },
         }));
         job.Spec.Template.Metadata!.Labels![SnapshotNames.JobLabel] = name;
         job.Spec.TtlSecondsAfterFinished = JobTtlSeconds;

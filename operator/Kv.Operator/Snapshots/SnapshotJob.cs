@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
@@ -30,6 +31,9 @@ public static class SnapshotJob
 
     /// <summary>A failed delete Job is recreated after it expires, so this is also the retry delay.</summary>
     private const int DeletedTtlSeconds = 300;
+
+    /// <summary>Short, because a new cluster's first scheduled snapshot waits for the listing.</summary>
+    private const int ListingDeadlineSeconds = 180;
 
     public static V1Job Take(V1KvSnapshot snapshot, ClusterLayout layout)
     {
@@ -80,6 +84,38 @@ public static class SnapshotJob
         return job;
     }
 
+    /// <summary>Verifies an existing file. Without endpoints, the command cannot take a snapshot.</summary>
+    public static V1Job Check(V1KvSnapshot snapshot, ClusterLayout layout)
+    {
+        var site = SnapshotStorage.Of(snapshot);
+        V1Job job = Make(snapshot, layout, site, SnapshotNames.CheckJobOf(snapshot));
+        job.Spec.ActiveDeadlineSeconds = (long)DeadlineOf(snapshot).TotalSeconds;
+        job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
+        job.Spec.Template.Spec!.Containers![0].Args =
+        [
+            "snapshot", "take", "--endpoints=,", $"--to={site.Url}", $"--scratch={ScratchFolder}",
+            .. Told(snapshot, site),
+        ];
+        return job;
+    }
+
+    /// <summary>Finds the newest file in the snapshot's folder that is older than the KvCluster.</summary>
+    public static V1Job Latest(V1KvSnapshot snapshot, ClusterLayout layout)
+    {
+        var site = SnapshotStorage.Of(snapshot);
+        V1Job job = Make(snapshot, layout, site, SnapshotNames.ListJobOf(snapshot));
+        job.Spec.BackoffLimit = 0;
+        job.Spec.ActiveDeadlineSeconds = ListingDeadlineSeconds;
+        job.Spec.TtlSecondsAfterFinished = DeletedTtlSeconds;
+        job.Spec.Template.Spec!.Containers![0].Args =
+        [
+            "snapshot", "latest", $"--in={SnapshotStorage.FolderUrlOf(snapshot)}",
+            $"--before={TimeConverter.ToText(layout.Cluster.CreationTimestamp() ?? DateTime.UnixEpoch)}",
+            $"--message-file={MessageFile}", .. site.Flags(),
+        ];
+        return job;
+    }
+
     /// <summary>The members that can provide a snapshot. The Job picks the best one.</summary>
     public static IReadOnlyList<string> ReadyMembers(V1KvCluster cluster) =>
         [.. (cluster.Status?.Members ?? []).Where(member => member.Role is "Leader" or "Voter")
@@ -108,7 +144,7 @@ public static class SnapshotJob
         job.Status?.Conditions?.FirstOrDefault(each => each.Type == how && each.Status == "True");
 
     private static string[] Told(V1KvSnapshot snapshot, SnapshotStorage site) =>
-        [$"--owner={snapshot.Uid()}", $"--message-file={MessageFile}", .. site.Flags()];
+        [$"--owner={snapshot.Status?.Owner ?? snapshot.Uid()}", $"--message-file={MessageFile}", .. site.Flags()];
 
     private static V1Job Make(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotStorage site, string name)
     {
@@ -117,6 +153,7 @@ public static class SnapshotJob
             [Names.AppName] = IngressRules.SnapshotAppName,
             [Names.ManagedBy] = Names.FieldManager,
             [SnapshotNames.JobLabel] = name,
+            ["velero.io/exclude-from-backup"] = "true", // A restored Job would run again.
         };
         return new V1Job
         {

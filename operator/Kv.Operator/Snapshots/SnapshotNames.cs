@@ -27,11 +27,23 @@ public static class SnapshotNames
     /// <summary>On a pre-upgrade KvSnapshot: the request time, as recorded in the cluster's status.</summary>
     public const string AskedAt = "kvoperator.io/asked-at";
 
+    /// <summary>On a KvSnapshot that has started: its <see cref="SnapshotRecord"/>.</summary>
+    public const string Record = "kvoperator.io/snapshot-record";
+
+    /// <summary>On a KvSnapshot: <c>true</c> verifies the file at its location instead of taking a snapshot.</summary>
+    public const string UseExistingFile = "kvoperator.io/use-existing-file";
+
     private const int NameMax = 40;
 
     public static string TakeJobOf(V1KvSnapshot snapshot) => JobOf(snapshot, "take");
 
     public static string DeleteJobOf(V1KvSnapshot snapshot) => JobOf(snapshot, "delete");
+
+    /// <summary>The Job that learns the owner of an existing file, or else the one that verifies the file.</summary>
+    public static string CheckJobOf(V1KvSnapshot snapshot) =>
+        JobOf(snapshot, snapshot.Status?.Owner is null ? "find" : "verify");
+
+    public static string ListJobOf(V1KvSnapshot snapshot) => JobOf(snapshot, "list");
 
     /// <summary>Includes a hash of the UID, so that a KvSnapshot recreated under the same name gets different Jobs.
     /// </summary>

@@ -20,7 +20,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} does not exist in this namespace.");
         if (cluster.DeletionTimestamp() is not null)
             return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} is being deleted.");
-        if (await FindForbiddenAsync(snapshot, cluster, stop) is { } forbidden)
+        if (await FindForbiddenAsync(snapshot, layout, stop) is { } forbidden)
             return ("DestinationNotAllowed", forbidden);
         bool hasFormed = cluster.Status?.ClusterId is not null && SnapshotJob.ReadyMembers(cluster).Count > 0;
         if (!hasFormed)
@@ -33,6 +33,17 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         }
 
         return await FindAtDestinationAsync(snapshot, stop);
+    }
+
+    /// <summary>Checks what a Job needs that reads the destination and does not contact the cluster.</summary>
+    public async Task<(string Reason, string Message)?> FindForReadingAsync(
+        V1KvSnapshot snapshot, CancellationToken stop)
+    {
+        if (ProblemOf(snapshot.Spec) is { } problem)
+            return ("InvalidSpec", problem);
+        return await FindMemberVolumeAsync(snapshot, stop) is { } forbidden
+            ? ("DestinationNotAllowed", forbidden)
+            : await FindAtDestinationAsync(snapshot, stop);
     }
 
     /// <summary>Checks only the destination, which is all that a deletion needs.</summary>
@@ -68,16 +79,28 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : null;
     }
 
-    private async Task<string?> FindForbiddenAsync(V1KvSnapshot snapshot, V1KvCluster cluster, CancellationToken stop)
+    private async Task<string?> FindForbiddenAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
     {
         SnapshotDestination destination = snapshot.Spec.Destination;
-        if (!AllowedDestinations.Contain(cluster.Spec, destination))
+        if (!AllowedDestinations.Contain(layout.Spec, destination) && !await IsInUseAsync(destination, layout, stop))
         {
-            return $"The KvCluster {cluster.Name()} does not allow snapshots to " +
+            return $"The KvCluster {layout.Name} does not allow snapshots to " +
                 $"{AllowedDestinations.Describe(destination)}. Add it to spec.allowedSnapshotDestinations.";
         }
 
-        if (destination.PersistentVolumeClaim?.ClaimName is not { } name)
+        return await FindMemberVolumeAsync(snapshot, stop);
+    }
+
+    /// <summary>Scripts from before spec.allowedSnapshotDestinations keep their bucket until the list is set.</summary>
+    private async Task<bool> IsInUseAsync(
+        SnapshotDestination destination, ClusterLayout layout, CancellationToken stop) =>
+        layout.Spec.AllowedSnapshotDestinations is null &&
+        (await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: stop))
+            .Any(each => AllowedDestinations.IsProvenBy(each, layout, destination));
+
+    private async Task<string?> FindMemberVolumeAsync(V1KvSnapshot snapshot, CancellationToken stop)
+    {
+        if (snapshot.Spec.Destination.PersistentVolumeClaim?.ClaimName is not { } name)
             return null;
         V1PersistentVolumeClaim? claim =
             await client.GetAsync<V1PersistentVolumeClaim>(name, snapshot.Namespace(), stop);

@@ -1,4 +1,3 @@
-using System.Net;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
@@ -14,7 +13,8 @@ namespace Kv.Operator.Snapshots;
 ///                └──► Failed
 ///
 /// Pending: a prerequisite is missing.  Verifying: the Job has ended; its result is awaited.
-/// </code></summary>
+/// </code>
+/// A KvSnapshot that a backup tool has restored goes to <see cref="SnapshotAdoption"/> instead.</summary>
 public sealed class SnapshotReconciler(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
@@ -27,10 +27,18 @@ public sealed class SnapshotReconciler(
     private readonly SnapshotPrerequisites _obstacles = new(client);
     private readonly SnapshotRemoval _removal = new(client, events, defaults, clock);
     private readonly JobRunner _jobs = new(client, clock);
+    private readonly SnapshotWriter _writer = new(client, events, clock);
 
     /// <summary>Replaces the finalizer where the operator's permissions allow it. If null, the finalizer is used.
     /// </summary>
     public IDeletionWatch? Deletions { get; init; }
+
+    private SnapshotAdoption Adoption => field ??= new SnapshotAdoption(client, _writer, clock);
+
+    /// <summary>Whether the snapshot is finished, and its status and record are up to date.</summary>
+    public static bool IsSettled(V1KvSnapshot snapshot) =>
+        SnapshotReport.IsOver(snapshot) && snapshot.Status.ObservedGeneration == snapshot.Generation() &&
+        !SnapshotAdoption.IsDue(snapshot) && SnapshotRecord.UpdateOf(snapshot) is null;
 
     public async Task<bool> NeedsFinalizerAsync(V1KvSnapshot snapshot, CancellationToken stop) =>
         snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
@@ -47,14 +55,24 @@ public sealed class SnapshotReconciler(
             return await _removal.AdvanceAsync(snapshot, stop);
         if (await KeepFinalizerAsync(snapshot, stop))
             return AtOnce;
-        if (SnapshotReport.IsOver(snapshot))
+        if (IsSettled(snapshot))
             return null;
 
         V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, @namespace, stop);
         var layout = new ClusterLayout(cluster ?? new V1KvCluster(), defaults);
+        if (SnapshotAdoption.IsDue(snapshot) || SnapshotAdoption.LooksRestored(snapshot, cluster))
+            return await Adoption.BeginAsync(snapshot, owner: null, stop);
+        if (SnapshotReport.IsOver(snapshot))
+        {
+            await RefreshAsync(snapshot, layout, stop);
+            return null;
+        }
+
+        if (snapshot.Status?.Restored == true)
+            return await Adoption.CheckFileAsync(snapshot, layout, stop);
         V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), @namespace, stop);
         if (job is not null)
-            return await FollowAsync(snapshot, job, stop);
+            return await FollowAsync(snapshot, cluster, job, stop);
 
         if (await _obstacles.FindAsync(snapshot, cluster, layout, stop) is not { } obstacle)
             return await BeginAsync(snapshot, layout, stop);
@@ -69,11 +87,11 @@ public sealed class SnapshotReconciler(
         DateTime now = clock.GetUtcNow().UtcDateTime;
         if (now - (SnapshotReport.SinceOf(snapshot) ?? now) < SnapshotJob.DeadlineOf(snapshot))
         {
-            await ReportAsync(snapshot, SnapshotReport.Pending, reason, message, stop);
+            await _writer.ReportAsync(snapshot, SnapshotReport.Pending, reason, message, stop);
             return Recheck;
         }
 
-        await ReportAsync(
+        await _writer.ReportAsync(
             snapshot,
             SnapshotReport.Failed,
             "DeadlineExceeded",
@@ -109,25 +127,25 @@ public sealed class SnapshotReconciler(
             return await AwaitAsync(snapshot, "ForeignObject", message, stop);
         }
 
-        V1Job job = SnapshotJob.Take(snapshot, layout);
+        if (snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not null && ForeignBackups.IsUndecided(layout))
+            return Soon;
+
+        string? location = await SeparateLocationAsync(snapshot, layout, stop);
         DateTime? begun = snapshot.Status?.StartedAt;
-        snapshot = await ReportAsync(
-            snapshot, SnapshotReport.Running, "Running", $"The Job {job.Name()} is taking the snapshot.", stop);
-        try
+        string running = $"The Job {SnapshotNames.TakeJobOf(snapshot)} is taking the snapshot.";
+        snapshot = await _writer.ReportAsync(snapshot, SnapshotReport.Running, "Running", running, stop, status =>
         {
-            await _jobs.StartAsync(job, snapshot, layout, stop);
+            status.ClusterId = layout.Cluster.Status.ClusterId;
+            status.Location ??= location;
+        });
+        if (await _jobs.TryStartAsync(SnapshotJob.Take(snapshot, layout), snapshot, layout, stop) is not { } refusal)
             return Recheck;
-        }
-        catch (KubernetesException refused) when (
-            refused.IsInvalid || refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
-        {
-            string message = $"The API server rejected the snapshot's Job: {refused.Status.Message}";
-            snapshot.Status.StartedAt = begun; // there is no Job
-            return await AwaitAsync(snapshot, "NotAllowed", message, stop);
-        }
+        snapshot.Status.StartedAt = begun; // there is no Job
+        return await AwaitAsync(snapshot, "NotAllowed", refusal, stop);
     }
 
-    private async Task<TimeSpan?> FollowAsync(V1KvSnapshot snapshot, V1Job job, CancellationToken stop)
+    private async Task<TimeSpan?> FollowAsync(
+        V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, CancellationToken stop)
     {
         if (!job.IsOwnedBy(snapshot))
         {
@@ -137,13 +155,22 @@ public sealed class SnapshotReconciler(
 
         JobResult answer = await _jobs.ReadAsync(job, stop);
         if (answer.Revision is not null)
-            return await FinishAsync(snapshot, job, answer, stop);
+        {
+            string done = $"The snapshot of revision {answer.Revision} is stored and verified.";
+            await _writer.FinishAsync(snapshot, answer, done, stop);
+            if (answer.LingeringPod is not null)
+                await client.DeleteAsync(job, "Background", stop); // Its sidecar would hold the volume.
+            return null;
+        }
+
+        if (SnapshotAdoption.OwnerIn(answer.Trouble) is { } owner)
+            return await ResolveCollisionAsync(snapshot, cluster, job, owner, stop);
         string? trouble = answer.Trouble ?? (answer.HasPods ? null : SnapshotReport.TroubleOf(snapshot));
         if (SnapshotJob.FailureOf(job) is { } failed)
         {
             string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
             string why = trouble ?? failed.Message ?? "its Job reported no reason";
-            await ReportAsync(snapshot, SnapshotReport.Failed, reason, $"The snapshot failed: {why}", stop);
+            await _writer.ReportAsync(snapshot, SnapshotReport.Failed, reason, $"The snapshot failed: {why}", stop);
             return null;
         }
 
@@ -152,12 +179,12 @@ public sealed class SnapshotReconciler(
             string message = trouble is not null
                 ? SnapshotReport.Troubled(job, trouble)
                 : $"The Job {job.Name()} is taking the snapshot.";
-            await ReportAsync(snapshot, SnapshotReport.Running, "Running", message, stop);
+            await _writer.ReportAsync(snapshot, SnapshotReport.Running, "Running", message, stop);
             await _jobs.RetryAsync(answer, stop);
             return Recheck;
         }
 
-        await ReportAsync(
+        await _writer.ReportAsync(
             snapshot, SnapshotReport.Verifying, "Verifying", "The Job has finished. Waiting for its result.", stop);
         if (!answer.HasPods)
         {
@@ -168,51 +195,53 @@ public sealed class SnapshotReconciler(
         return Soon;
     }
 
-    private async Task<TimeSpan?> FinishAsync(
-        V1KvSnapshot snapshot, V1Job job, JobResult answer, CancellationToken stop)
+    /// <summary>The Job has found another owner's file at the location, so retrying it would not help.</summary>
+    private async Task<TimeSpan?> ResolveCollisionAsync(
+        V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, string owner, CancellationToken stop)
     {
-        await ReportAsync(
-            snapshot,
-            SnapshotReport.Done,
-            "Verified",
-            $"The snapshot of revision {answer.Revision} is stored and verified.",
-            stop,
-            status =>
-            {
-                status.Revision = answer.Revision;
-                status.Size = answer.Size;
-                status.Sha256 = answer.Sha256;
-                status.Verified = answer.IsVerified;
-                status.Location = SnapshotStorage.Of(snapshot).Location;
-            });
-        if (answer.LingeringPod is not null)
-            await client.DeleteAsync(job, "Background", stop); // Its sidecar would hold the volume until the deadline.
-        return null;
-    }
-
-    /// <summary>Writes the status if it changed, and publishes an event.</summary>
-    private async Task<V1KvSnapshot> ReportAsync(
-        V1KvSnapshot snapshot,
-        string phase,
-        string reason,
-        string message,
-        CancellationToken stop,
-        Action<KvSnapshotStatus>? fill = null)
-    {
-        KvSnapshotStatus status = SnapshotReport.Make(snapshot, phase, reason, message, clock.GetUtcNow());
-        fill?.Invoke(status);
-        if (SnapshotReport.AreEqual(snapshot.Status, status))
-            return snapshot;
-        bool isNews = SnapshotReport.ReasonOf(snapshot) != reason;
-        V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
-        changed.Status = status;
-        V1KvSnapshot written = await client.PatchStatusAsync(snapshot, changed, stop);
-        if (isNews)
+        if (SnapshotAdoption.OwnsExistingFile(snapshot, cluster))
         {
-            bool isWarning = phase is SnapshotReport.Pending or SnapshotReport.Failed;
-            events.Publish(written, isWarning, reason, message);
+            await Adoption.BeginAsync(snapshot, owner, stop);
+        }
+        else
+        {
+            string message = $"The snapshot failed: the file {SnapshotStorage.Of(snapshot).Location} already exists, " +
+                "and is kept. To take a new snapshot, use another name. To use the existing file, annotate this " +
+                $"KvSnapshot with {SnapshotNames.UseExistingFile}=true.";
+            await _writer.ReportAsync(snapshot, SnapshotReport.Failed, "JobFailed", message, stop);
         }
 
-        return written;
+        await client.DeleteAsync(job, "Background", stop);
+        return AtOnce;
+    }
+
+    /// <summary>Updates a finished snapshot after a change of its spec, and completes one of an earlier release.
+    /// </summary>
+    private async Task RefreshAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    {
+        KvSnapshotStatus status = SnapshotReport.Make(
+            snapshot,
+            snapshot.Status.Phase!,
+            SnapshotReport.ReasonOf(snapshot) ?? "Verified",
+            snapshot.Status.Message ?? "",
+            clock.GetUtcNow());
+        if (SnapshotLineage.IsOf(snapshot, layout))
+            status.ClusterId ??= layout.Cluster.Status?.ClusterId;
+        await _writer.WriteAsync(snapshot, status, stop);
+    }
+
+    /// <summary>Keeps a scheduled snapshot out of a folder that holds another cluster's backups, where it would be the
+    /// newest file. Earlier snapshots show the choice if the cluster's status was lost.</summary>
+    /// <returns>Null for the usual location.</returns>
+    private async Task<string?> SeparateLocationAsync(
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    {
+        if (snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not { } name || snapshot.Status?.StartedAt is not null)
+            return null;
+        string id = layout.Cluster.Status.ClusterId!;
+        bool isSeparate = ForeignBackups.ConditionOf(layout.Cluster)?.Status == "True" ||
+            (await client.ListAsync<V1KvSnapshot>(layout.Namespace, $"{SnapshotNames.ScheduleLabel}={name}", stop))
+            .Any(each => each.Status?.Location == SnapshotStorage.SeparateLocationOf(each, id));
+        return isSeparate ? SnapshotStorage.SeparateLocationOf(snapshot, id) : null;
     }
 }

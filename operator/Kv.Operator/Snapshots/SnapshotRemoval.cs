@@ -39,8 +39,11 @@ internal sealed class SnapshotRemoval(
         {
             V1KvCluster? cluster =
                 await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), stop);
-            if (await FindReasonToKeepAsync(snapshot, cluster, stop) is not { } reason)
-                return await DeleteAsync(snapshot, new ClusterLayout(cluster ?? new V1KvCluster(), defaults), stop);
+            var layout = new ClusterLayout(cluster ?? new V1KvCluster(), defaults);
+            string? reason =
+                SnapshotLineage.FindDoubt(snapshot, layout) ?? await FindReasonToKeepAsync(snapshot, cluster, stop);
+            if (reason is null)
+                return await DeleteAsync(snapshot, layout, stop);
             events.Publish(snapshot, isWarning: false, "SnapshotRetained",
                 $"The file {SnapshotStorage.Of(snapshot).Location} is kept because {reason}.");
             return await RemoveFinalizerAsync(snapshot, stop);
@@ -52,7 +55,8 @@ internal sealed class SnapshotRemoval(
     }
 
     public static bool HasFileToDelete(V1KvSnapshot snapshot) =>
-        snapshot is { Spec.DeletionPolicy: SnapshotDeletion.Delete, Status.StartedAt: not null };
+        snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
+        snapshot.Status is { StartedAt: not null } or { Restored: true };
 
     /// <summary>A deletion by Helm or by the garbage collector looks the same as one by a person.</summary>
     /// <returns>The reason to keep the file; null if neither can have deleted the KvSnapshot.</returns>

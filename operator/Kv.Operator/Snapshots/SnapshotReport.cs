@@ -32,7 +32,7 @@ public static class SnapshotReport
     /// <summary>Whether the snapshot has not started and its destination, which is immutable, differs from the desired
     /// one.</summary>
     public static bool HasOutdatedDestination(V1KvSnapshot snapshot, SnapshotDestination wanted) =>
-        snapshot.Status?.StartedAt is null && !IsOver(snapshot) &&
+        snapshot.Status is not ({ StartedAt: not null } or { Restored: true }) && !IsOver(snapshot) &&
         KubernetesJson.Serialize(snapshot.Spec.Destination) != KubernetesJson.Serialize(wanted);
 
     public static KvSnapshotStatus Make(
@@ -41,25 +41,29 @@ public static class SnapshotReport
         KvSnapshotStatus status = KubernetesJson.Clone(snapshot.Status ?? new KvSnapshotStatus());
         status.Phase = phase;
         status.Message = message;
-        bool hasBegun = phase is not (Pending or Failed); // it can fail without starting, and then has no file
-        if (hasBegun)
+        status.ObservedGeneration = snapshot.Generation();
+
+        // A snapshot can fail without starting, and then has no file. An old file must not look recent.
+        bool isRestored = status.Restored == true;
+        if (phase is not (Pending or Failed) && !isRestored)
             status.StartedAt ??= now.UtcDateTime;
         if (phase is Done or Failed)
-            status.CompletedAt ??= now.UtcDateTime;
-        string isReady = phase == Done ? "True" : "False";
-        V1Condition? before = status.Conditions?.FirstOrDefault(each => each.Type == "Ready");
-        status.Conditions =
-        [
-            new V1Condition
-            {
-                Type = "Ready",
-                Status = isReady,
-                Reason = reason,
-                Message = message,
-                ObservedGeneration = snapshot.Generation(),
-                LastTransitionTime = before?.Status == isReady ? before.LastTransitionTime : now.UtcDateTime,
-            },
-        ];
+            status.CompletedAt ??= isRestored ? status.StartedAt : now.UtcDateTime;
+
+        V1Condition Say(string type, string value) => new()
+        {
+            Type = type,
+            Status = value,
+            Reason = reason,
+            Message = message,
+            ObservedGeneration = snapshot.Generation(),
+            LastTransitionTime = status.Conditions?.FirstOrDefault(each => each.Type == type && each.Status == value)
+                ?.LastTransitionTime ?? now.UtcDateTime,
+        };
+
+        // Without Stalled, Helm and Flux would wait for a failed snapshot until their timeout.
+        V1Condition ready = Say("Ready", phase == Done ? "True" : "False");
+        status.Conditions = phase == Failed ? [ready, Say("Stalled", "True")] : [ready];
         return status;
     }
 

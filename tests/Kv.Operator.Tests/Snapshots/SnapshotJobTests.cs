@@ -39,6 +39,25 @@ public sealed class SnapshotJobTests : IDisposable
     }
 
     [Theory]
+    [InlineData("{}", 100, false, "100m 128Mi")]
+    [InlineData("{}", 4096, false, "100m 128Mi 5376Mi")]
+    [InlineData("{}", 4096, true, "100m 128Mi")]
+    [InlineData("""{"snapshots":{"resources":{"requests":{"cpu":"1"}}}}""", 4096, false, "1 5376Mi")]
+    [InlineData("""{"snapshots":{"resources":{"requests":{"ephemeral-storage":"9Gi"}}}}""", 4096, false, "9Gi")]
+    public async Task A_large_snapshot_requests_ephemeral_storage_if_the_namespace_admits_it(
+        string spec, long mebibytes, bool isRejected, string requests)
+    {
+        SetCluster(spec);
+        _world.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Members![0].DbSize = mebibytes << 20);
+        _world.Api.Forbids = entity =>
+            isRejected && entity is V1Pod { Spec.Containers: [{ Resources.Requests.Count: 3 }] } ? "quota" : null;
+
+        await _world.StepAsync();
+
+        Assert.Equal(requests, Resources().Requests);
+    }
+
+    [Theory]
     [InlineData("ca.crt", "Done")]
     [InlineData("ca.crt accessKeyId", "Pending")]
     public async Task With_workload_identity_the_Secret_holds_only_the_CA(string keys, string phase)

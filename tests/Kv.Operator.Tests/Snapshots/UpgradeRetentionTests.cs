@@ -77,10 +77,12 @@ public sealed class UpgradeRetentionTests
     [Fact]
     public async Task Manual_snapshots_and_those_of_an_earlier_cluster_are_kept()
     {
-        using SnapshotHarness world = Monthly(new SnapshotRetention { KeepLast = 1 });
+        using SnapshotHarness world = Monthly(retention: null);
         world.AddSnapshot(SnapshotHarness.ToClaim());
-        await TakeAsync(world, 1, uid: "u-0");
-        await TakeAsync(world, 2, uid: "u-0");
+        await TakeAsync(world, 1);
+        await TakeAsync(world, 2);
+        world.Form("u-2");
+        world.Api.Change<V1KvCluster>("demo", each => each.Spec.Snapshots!.Retention = new() { KeepLast = 1 });
 
         await TakeAsync(world, 3);
         await TakeAsync(world, 4);
@@ -135,12 +137,12 @@ public sealed class UpgradeRetentionTests
     }
 
     /// <summary>Requests a pre-upgrade snapshot and runs it to completion.</summary>
-    private static async Task TakeAsync(SnapshotHarness world, int upgrade, string uid = "u-1")
+    private static async Task TakeAsync(SnapshotHarness world, int upgrade)
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"before-{upgrade}");
         var cluster = new V1KvCluster
         {
-            Metadata = new() { Name = "demo", NamespaceProperty = "default", Uid = uid },
+            Metadata = new() { Name = "demo", NamespaceProperty = "default", Uid = world.Cluster.Uid() },
             Spec = new KvClusterSpec { Upgrade = new UpgradeSpec { Destination = SnapshotHarness.ToClaim() } },
         };
         var take = new ClusterAction.TakeSnapshot(name, Attempt: 1, world.Clock.GetUtcNow(), "kv-node:3.7.1", "Why.");

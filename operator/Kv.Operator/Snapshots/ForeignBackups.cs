@@ -1,0 +1,158 @@
+using System.Text.Json;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>Computes the ForeignBackups condition of a cluster that started empty. Such a cluster may stand in for a
+/// lost one, as when a GitOps tool applies its manifest again. Every snapshot in its folder that is older than the
+/// KvCluster is then another cluster's.</summary>
+internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider clock)
+{
+    public const string ConditionType = "ForeignBackups";
+
+    private static readonly TimeSpan BetweenChecks = TimeSpan.FromDays(1);
+    private static readonly TimeSpan ForPrerequisites = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ForJob = TimeSpan.FromSeconds(2);
+
+    private readonly SnapshotPrerequisites _obstacles = new(client);
+    private readonly JobRunner _jobs = new(client, clock);
+
+    public static V1Condition? ConditionOf(V1KvCluster cluster) =>
+        cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == ConditionType);
+
+    /// <summary>Whether the schedule's current destination has yet to be checked.</summary>
+    public static bool IsUndecided(ClusterLayout layout) =>
+        layout.Spec is { Snapshots: { } schedule, Bootstrap: null } &&
+        (ConditionOf(layout.Cluster) is { } known
+            ? known.Message?.StartsWith(PlaceOf(schedule), StringComparison.Ordinal) != true
+            : layout.Cluster.Status?.Snapshots?.LastSuccess is null && layout.Cluster.Status?.LastRecovery is null &&
+                SnapshotLineage.WasFormedBy(layout, layout.Uid));
+
+    public async Task<DestinationCheck> CheckAsync(ClusterLayout layout, CancellationToken stop)
+    {
+        V1KvCluster cluster = layout.Cluster;
+        V1Condition? known = ConditionOf(cluster);
+        DateTime? checkedAt = cluster.Status?.Snapshots?.DestinationCheckedAt;
+        bool isStale = known is { Status: not "False" } && !(clock.GetUtcNow().UtcDateTime - checkedAt < BetweenChecks);
+        if (!isStale && !IsUndecided(layout))
+            return new DestinationCheck(known, checkedAt);
+
+        // The Job is built like that of a snapshot, but belongs to the cluster.
+        var folder = new V1KvSnapshot
+        {
+            Metadata = new() { Name = layout.Name, NamespaceProperty = layout.Namespace, Uid = layout.Uid },
+            Spec = new KvSnapshotSpec { Cluster = layout.Name, Destination = layout.Spec.Snapshots!.Destination },
+        };
+        var waiting = new DestinationCheck(known, checkedAt) { Recheck = ForJob };
+        if (await client.GetAsync<V1Job>(SnapshotNames.ListJobOf(folder), layout.Namespace, stop) is { } running)
+            return await ReadAsync(cluster, folder, running, stop) ?? waiting;
+        if (await FindObjectsAsync(cluster, folder, stop) is { } found)
+            return Found(cluster, found);
+        if (await _obstacles.FindForReadingAsync(folder, stop) is not null)
+            return waiting with { Recheck = ForPrerequisites }; // The first snapshot reports the same problem.
+
+        V1Job job = SnapshotJob.Latest(folder, layout);
+        job.Metadata.OwnerReferences = [cluster.MakeOwnerReference()];
+        return await _jobs.TryStartAsync(job, folder, layout, stop) is { } refusal ? Failed(cluster, refusal) : waiting;
+    }
+
+    private async Task<DestinationCheck?> ReadAsync(
+        V1KvCluster cluster, V1KvSnapshot folder, V1Job job, CancellationToken stop)
+    {
+        JobResult answer = await _jobs.ReadAsync(job, stop);
+        if (Parse(answer.Output) is { } listing)
+        {
+            string url = SnapshotStorage.FolderUrlOf(folder);
+            DestinationCheck check = listing.Count > 0
+                ? Found(cluster, listing with { Location = SnapshotStorage.LocationOf(listing.Location ?? url) })
+                : Say(cluster, "False", "NoneFound", "holds no snapshots of an earlier cluster.");
+            return check with { Finished = job };
+        }
+
+        // The first scheduled snapshot waits for the result, so a failed attempt is not retried.
+        V1JobCondition? failed = SnapshotJob.FailureOf(job);
+        if (failed is null && !SnapshotJob.IsComplete(job) && !answer.HasEnded)
+            return null;
+        string cause = answer.HasEnded && !answer.HasReportedError
+            ? "The members' image may be too old for this check."
+            : answer.Trouble ?? failed?.Message ?? "The Job's result was lost.";
+        return Failed(cluster, cause) with { Finished = job };
+    }
+
+    private async Task<Listing?> FindObjectsAsync(V1KvCluster cluster, V1KvSnapshot folder, CancellationToken stop)
+    {
+        string place = AllowedDestinations.Describe(folder.Spec.Destination);
+        V1KvSnapshot[] earlier =
+        [
+            .. (await client.ListAsync<V1KvSnapshot>(cluster.Namespace(), cancellationToken: stop)).Where(each =>
+                each.Spec.Cluster == cluster.Name() && AllowedDestinations.Describe(each.Spec.Destination) == place &&
+                SnapshotReport.IsGood(each) && each.Status.CompletedAt < cluster.CreationTimestamp() &&
+                SnapshotLineage.OtherNamespaceOf(each) is null),
+        ];
+        return earlier.MaxBy(Retention.TimeOf) is { } newest
+            ? new Listing(earlier.Length, newest.Status.Location, newest.Status.CompletedAt)
+            : null;
+    }
+
+    private DestinationCheck Found(V1KvCluster cluster, Listing listing) => Say(
+        cluster,
+        "True",
+        "Found",
+        "holds snapshots of an earlier cluster with this name, but this cluster did not start from them. The newest " +
+        $"of {listing.Count} is {listing.Location}, from {listing.Time:u}. To get that data back, create a KvCluster " +
+        "with spec.bootstrap.fromSnapshot. The files are kept, and this cluster's scheduled snapshots go to the " +
+        $"subfolder {cluster.Status.ClusterId}.");
+
+    private DestinationCheck Failed(V1KvCluster cluster, string cause) =>
+        ConditionOf(cluster) is { Status: "True", Message: { } message } known &&
+        message.StartsWith(PlaceOf(cluster.Spec.Snapshots!), StringComparison.Ordinal)
+            ? new DestinationCheck(known, clock.GetUtcNow().UtcDateTime)
+            : Say(cluster, "Unknown", "CheckFailed", $"could not be checked for earlier snapshots. {cause}");
+
+    private DestinationCheck Say(V1KvCluster cluster, string status, string reason, string text)
+    {
+        DateTime now = clock.GetUtcNow().UtcDateTime;
+        V1Condition? before = ConditionOf(cluster);
+        var condition = new V1Condition
+        {
+            Type = ConditionType,
+            Status = status,
+            Reason = reason,
+            Message = PlaceOf(cluster.Spec.Snapshots!) + text,
+            LastTransitionTime = before?.Status == status ? before.LastTransitionTime : now,
+        };
+        return new DestinationCheck(condition, now);
+    }
+
+    /// <summary>The start of every message. It records which destination was checked.</summary>
+    private static string PlaceOf(SnapshotScheduleSpec schedule) =>
+        $"The destination {AllowedDestinations.Describe(schedule.Destination)} ";
+
+    private static Listing? Parse(string? output)
+    {
+        try
+        {
+            return output is null ? null : JsonSerializer.Deserialize<Listing>(output, JsonSerializerOptions.Web);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private sealed record Listing(int Count, string? Location, DateTime? Time);
+}
+
+/// <summary>The state of the check for another cluster's backups.</summary>
+/// <param name="Condition">Null if the cluster needs no check, or the first one is still running.</param>
+internal sealed record DestinationCheck(V1Condition? Condition, DateTime? CheckedAt)
+{
+    /// <summary>The Job to delete once the condition is saved.</summary>
+    public V1Job? Finished { get; init; }
+
+    public TimeSpan? Recheck { get; init; }
+}

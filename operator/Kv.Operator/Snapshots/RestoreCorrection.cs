@@ -1,0 +1,49 @@
+using k8s.Models;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>Applies a corrected spec.bootstrap.fromSnapshot. The restore container is not part of the template hash,
+/// so a first member that restores from another source is marked as outdated here.</summary>
+internal static class RestoreCorrection
+{
+    private const string Container = "restore";
+
+    private static readonly string[] SourceFlags = ["--from=", "--bump-revision=", "--s3-"];
+
+    /// <param name="source">Null if the spec's snapshot cannot be read.</param>
+    public static ObservedPod Apply(
+        ObservedPod observed, IEnumerable<V1Pod> pods, ClusterLayout layout, RestoreSource? source)
+    {
+        bool isBootstrapping = layout.Spec.Bootstrap?.FromSnapshot is not null &&
+            layout.Cluster.Status is { ClusterId: null, Recovery: null };
+        if (!isBootstrapping || pods.FirstOrDefault(each => each.Uid() == observed.Uid) is not { } pod ||
+            SourceOf(pod) is not { } current || HasRestored(pod))
+        {
+            return observed;
+        }
+
+        if (source is null)
+            return observed.Trouble == PodProblem.InitFailing ? observed with { Template = "" } : observed;
+        V1Pod wanted = MemberPod.Build(layout, observed.Member, PodStart.FormCluster, "", isServing: false);
+        VolumePreparation.Restore(wanted, layout, observed.Member, source);
+        return SourceOf(wanted) == current ? observed : observed with { Template = "" };
+    }
+
+    private static bool HasRestored(V1Pod pod) => pod.Status.InitContainerStatuses?
+        .Any(each => each is { Name: Container, State.Terminated.ExitCode: 0 }) == true;
+
+    // Admission webhooks may add to the pod, so only the settings that come from the spec are compared.
+    private static string? SourceOf(V1Pod pod)
+    {
+        if (pod.Spec.InitContainers?.FirstOrDefault(each => each.Name == Container) is not { } restore)
+            return null;
+        IEnumerable<string> flags = (restore.Args ?? [])
+            .Where(each => SourceFlags.Any(flag => each.StartsWith(flag, StringComparison.Ordinal)));
+        string? claim = pod.Spec.Volumes?.FirstOrDefault(each => each.Name == "snapshot")
+            ?.PersistentVolumeClaim?.ClaimName;
+        string? secret = restore.Env?.FirstOrDefault(each => each.Name == "S3_CA_PEM")?.ValueFrom?.SecretKeyRef?.Name;
+        return string.Join('\n', [.. flags, claim, secret]);
+    }
+}

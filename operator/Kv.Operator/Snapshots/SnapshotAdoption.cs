@@ -1,0 +1,157 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>Gives a restored KvSnapshot its status back, without taking it again. The status comes from the
+/// <see cref="SnapshotRecord"/>. If that is missing or unfinished, Jobs read the file: one learns its owner, and one
+/// verifies it. They use only commands that every released kv-node has.</summary>
+internal sealed partial class SnapshotAdoption(IKubernetesClient client, SnapshotWriter writer, TimeProvider clock)
+{
+    private const string VeleroRestore = "velero.io/restore-name";
+    private const string NoMember = "no member responded";
+    private const string NoLabel = "has no owner label";
+
+    /// <summary>A backup tool creates the objects of a namespace within this time.</summary>
+    private static readonly TimeSpan RestoreTime = TimeSpan.FromMinutes(10);
+
+    private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AtOnce = TimeSpan.FromMilliseconds(50);
+
+    private readonly SnapshotPrerequisites _obstacles = new(client);
+    private readonly JobRunner _jobs = new(client, clock);
+
+    /// <summary>Whether the status must be rebuilt, or the user asks for that.</summary>
+    public static bool IsDue(V1KvSnapshot snapshot) =>
+        RecordToRestore(snapshot) is not null || (snapshot.Status?.Restored != true &&
+            snapshot.Status?.Phase is null or SnapshotReport.Pending or SnapshotReport.Failed &&
+            snapshot.GetAnnotation(SnapshotNames.UseExistingFile) == "true");
+
+    /// <summary>Whether a KvSnapshot without a status shows that it existed before.</summary>
+    public static bool LooksRestored(V1KvSnapshot snapshot, V1KvCluster? cluster) =>
+        snapshot.Status?.Phase is null && (snapshot.GetLabel(VeleroRestore) is not null ||
+            (snapshot.GetAnnotation(Names.ClusterUid) is { } uid && uid != cluster?.Uid()));
+
+    /// <summary>Whether the file at an unmarked KvSnapshot's location is its own. Scheduled names are never reused, and
+    /// an object that arrived together with its cluster was restored with it. In any other case the user expects a new
+    /// snapshot, and an old file must not pass for one.</summary>
+    public static bool OwnsExistingFile(V1KvSnapshot snapshot, V1KvCluster? cluster) =>
+        snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not null ||
+        (cluster is not null && snapshot.CreationTimestamp() < cluster.CreationTimestamp() + RestoreTime &&
+            snapshot.CreationTimestamp() < cluster.Status?.Conditions?
+                .FirstOrDefault(each => each is { Type: "Available", Status: "True" })?.LastTransitionTime);
+
+    /// <summary>The owner that a Job's error names; null if the error is not about another owner's file.</summary>
+    public static string? OwnerIn(string? error) =>
+        ForeignOwner().Match(error ?? "") is { Success: true } match ? match.Groups[1].Value : null;
+
+    /// <param name="owner">The owner of the file, if a Job has already reported it.</param>
+    public async Task<TimeSpan?> BeginAsync(V1KvSnapshot snapshot, string? owner, CancellationToken stop)
+    {
+        SnapshotRecord? record = RecordToRestore(snapshot);
+        KvSnapshotStatus status = record?.Status ?? new KvSnapshotStatus
+        {
+            Owner = owner,
+            Location = snapshot.Status?.Location,
+            StartedAt = RequestTimeOf(snapshot),
+        };
+        bool isRestored = record is null || record.Uid != snapshot.Uid() || status.Restored == true;
+        status.Restored = isRestored ? true : null;
+        (string phase, string reason, string message) = status.Phase switch
+        {
+            SnapshotReport.Done => (SnapshotReport.Done, "Verified",
+                $"The snapshot of revision {status.Revision} was stored and verified. Its status was restored."),
+            SnapshotReport.Failed => (SnapshotReport.Failed, record!.Reason ?? "JobFailed", status.Message ?? ""),
+            _ when isRestored => (SnapshotReport.Verifying, "Verifying", "Looking for the existing file."),
+            _ => (SnapshotReport.Running, "Running", "Looking for the snapshot's Job."),
+        };
+        await writer.ReplaceAsync(snapshot, status, phase, reason, message, stop);
+        return AtOnce;
+    }
+
+    /// <summary>Waits for its prerequisites without a deadline, because a restore brings them back in any order.
+    /// </summary>
+    public async Task<TimeSpan?> CheckFileAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    {
+        V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.CheckJobOf(snapshot), snapshot.Namespace(), stop);
+        if (job is not null)
+            return await FollowAsync(snapshot, job, stop);
+        if (await _obstacles.FindForReadingAsync(snapshot, stop) is { } obstacle)
+        {
+            await writer.ReportAsync(snapshot, SnapshotReport.Pending, obstacle.Reason, obstacle.Message, stop);
+            return Recheck;
+        }
+
+        if (await _jobs.TryStartAsync(SnapshotJob.Check(snapshot, layout), snapshot, layout, stop) is { } refusal)
+            await writer.ReportAsync(snapshot, SnapshotReport.Pending, "NotAllowed", refusal, stop);
+        return Recheck;
+    }
+
+    private async Task<TimeSpan?> FollowAsync(V1KvSnapshot snapshot, V1Job job, CancellationToken stop)
+    {
+        JobResult answer = await _jobs.ReadAsync(job, stop);
+        if (answer.Revision is not null)
+        {
+            string message = $"The existing snapshot of revision {answer.Revision} is verified.";
+            await writer.FinishAsync(snapshot, answer, message, stop);
+        }
+        else if (OwnerIn(answer.Trouble) is { } owner && snapshot.Status.Owner is null)
+        {
+            await writer.ReportAsync(
+                snapshot, SnapshotReport.Verifying, "Verifying", "Verifying the existing file.", stop,
+                status => status.Owner = owner);
+        }
+        else if (FailureOf(snapshot, job, answer) is { } failure)
+        {
+            await writer.ReportAsync(snapshot, SnapshotReport.Failed, failure.Reason, failure.Message, stop);
+        }
+        else if (answer.HasPods || !SnapshotJob.IsComplete(job))
+        {
+            string message = answer.Trouble is { } trouble
+                ? SnapshotReport.Troubled(job, trouble)
+                : $"The Job {job.Name()} is reading the existing file.";
+            await writer.ReportAsync(snapshot, SnapshotReport.Verifying, "Verifying", message, stop);
+            await _jobs.RetryAsync(answer, stop);
+            return Recheck;
+        }
+
+        await client.DeleteAsync(job, "Background", stop);
+        return AtOnce;
+    }
+
+    private static (string Reason, string Message)? FailureOf(V1KvSnapshot snapshot, V1Job job, JobResult answer)
+    {
+        string location = SnapshotStorage.Of(snapshot).Location;
+        bool Says(string text) => answer.Trouble?.Contains(text, StringComparison.Ordinal) == true;
+        if (Says(NoMember) || Says(NoLabel) || OwnerIn(answer.Trouble) is not null)
+        {
+            return ("FileMissing", $"This KvSnapshot was restored, but its file is not at {location}. " +
+                "To take a new snapshot, create another KvSnapshot.");
+        }
+
+        return SnapshotJob.FailureOf(job) is { } failed
+            ? ("JobFailed", $"The file {location} could not be verified, and is kept: " +
+                (answer.Trouble ?? failed.Message))
+            : null;
+    }
+
+    private static SnapshotRecord? RecordToRestore(V1KvSnapshot snapshot) =>
+        SnapshotRecord.Read(snapshot) is { } record &&
+        (snapshot.Status?.Phase is null || (record.Uid != snapshot.Uid() && snapshot.Status.Restored != true))
+            ? record
+            : null;
+
+    private static DateTime? RequestTimeOf(V1KvSnapshot snapshot) => DateTimeOffset.TryParse(
+        snapshot.GetAnnotation(SnapshotNames.ScheduledAt) ?? snapshot.GetAnnotation(SnapshotNames.AskedAt),
+        CultureInfo.InvariantCulture,
+        out DateTimeOffset time)
+        ? time.UtcDateTime
+        : null;
+
+    [GeneratedRegex("already exists and belongs to ([A-Za-z0-9-]{1,64}),", RegexOptions.CultureInvariant)]
+    private static partial Regex ForeignOwner();
+}

@@ -1,0 +1,259 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Snapshots;
+using Kv.Operator.Tests.Reconciling;
+
+namespace Kv.Operator.Tests.Snapshots;
+
+/// <summary>KvSnapshots that a backup tool restores or copies.</summary>
+public sealed class RestoredSnapshotTests : IDisposable
+{
+    private readonly SnapshotHarness _world = new();
+
+    public RestoredSnapshotTests()
+    {
+        _world.AddSecret();
+        _world.AddClaim();
+        _world.Form("u-1");
+        WatchedDeletions.Define(_world.Api);
+        _world.Api.Add(new V1Namespace { Metadata = new() { Name = "default" } });
+        _world.StartWatching();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Scheduled_snapshots_are_ready_again_and_expire_in_their_order(bool hasRecord)
+    {
+        _world.Schedule(keepLast: 3);
+        await _world.HoursAsync(3);
+        V1KvSnapshot[] before = [.. _world.Snapshots];
+
+        Restore(hasRecord, uid: "u-2");
+        await _world.StepAsync();
+
+        Assert.Equal(before.Select(BackupTool.FactsOf), _world.Snapshots.Select(BackupTool.FactsOf));
+        Assert.Equal(3, _world.Written.Count);
+        Assert.Equal("Recent", _world.ConditionOf("BackupReady")!.Reason);
+
+        await _world.HoursAsync(2);
+        Assert.Equal(before[2].Name(), _world.Snapshots[0].Name());
+        Assert.Equal(_world.Written[2..], _world.Kept.Keys.Order());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_cluster_with_another_ID_neither_expires_nor_deletes_the_files(bool hasRecord)
+    {
+        _world.Schedule(keepLast: 1);
+        await _world.HoursAsync(1);
+        string name = _world.Only.Name();
+        Restore(hasRecord, uid: "u-2");
+        _world.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.ClusterId = "def");
+
+        await _world.HoursAsync(3);
+        Assert.True(SnapshotReport.IsGood(_world.Snapshots.Single(each => each.Name() == name)));
+        _world.Delete(name);
+        await _world.StepAsync();
+
+        Assert.Contains(_world.Written[0], _world.Kept.Keys);
+        Assert.StartsWith("SnapshotRetained ", _world.Events[^1], StringComparison.Ordinal);
+    }
+
+    /// <summary>The copy's cluster even has the original's ID here.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_copy_from_another_namespace_is_ready_but_never_deletes_the_file(bool usesFinalizer)
+    {
+        _world.Schedule(keepLast: 1);
+        await _world.HoursAsync(1);
+        (string name, string url) = (_world.Only.Name(), _world.Written[0].Replace("/default/", "/prod/"));
+        _world.Kept[url] = _world.Only.Uid();
+        EditRecord(name, "default", "prod");
+        _world.CallFaultInjector.Forbid = call => usesFinalizer && call.What == "get V1CustomResourceDefinition";
+        Restore(hasRecord: true, uid: "u-2");
+
+        await _world.HoursAsync(3);
+        Assert.Equal(url, _world.Snapshots.Single(each => each.Name() == name).Status.Location);
+        _world.Delete(name);
+        await _world.StepAsync();
+
+        Assert.Contains(url, _world.Kept.Keys);
+        Assert.EndsWith("a copy from the namespace prod.", _world.Events[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_snapshot_of_an_earlier_release_gets_its_record_and_needs_no_cluster_or_Job_later()
+    {
+        await TakeAsync();
+        _world.Api.Change<V1KvSnapshot>("one", each =>
+            (each.Metadata.Annotations, each.Status.ObservedGeneration, each.Status.ClusterId) = (null, null, null));
+        await _world.StepAsync();
+        V1KvSnapshot before = _world.Only;
+
+        Restore(hasRecord: true);
+        _world.Api.Remove<V1KvCluster>("demo");
+        await _world.StepAsync();
+
+        Assert.Equal(BackupTool.FactsOf(before), BackupTool.FactsOf(_world.Only));
+        Assert.Equal(before.Status.CompletedAt, _world.Only.Status.CompletedAt);
+        Assert.NotNull(_world.Only.Status.ClusterId);
+        Assert.Empty(_world.Api.All<V1Job>());
+    }
+
+    [Theory]
+    [InlineData("labelled by Velero")]
+    [InlineData("older than its cluster's quorum")]
+    public async Task A_manual_snapshot_without_a_record_is_verified_instead_of_taken(string evidence)
+    {
+        await TakeAsync();
+        Restore(hasRecord: false, uid: "u-2");
+        _world.Clock.Advance(TimeSpan.FromSeconds(20));
+        var available = new V1Condition
+        {
+            Type = "Available",
+            Status = "True",
+            LastTransitionTime = _world.Clock.GetUtcNow().UtcDateTime,
+        };
+        if (evidence == "labelled by Velero")
+            _world.Api.Change<V1KvSnapshot>("one", each => each.SetLabel("velero.io/restore-name", "drill"));
+        else
+            _world.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Conditions = [available]);
+
+        await _world.StepAsync();
+
+        Assert.True(_world.Only.Status is { Verified: true, Restored: true, CompletedAt: null });
+        Assert.Single(_world.Written);
+    }
+
+    [Fact]
+    public async Task An_old_file_passes_for_a_new_snapshot_of_its_name_only_on_request()
+    {
+        await TakeAsync();
+        Restore(hasRecord: false);
+        await _world.StepAsync();
+        Assert.Equal(["Ready False", "Stalled True"], _world.Only.Status.Conditions!.Select(Words));
+        Assert.DoesNotContain("delete", _world.Only.Status.Message, StringComparison.OrdinalIgnoreCase);
+
+        _world.Api.Change<V1KvSnapshot>("one", each => each.SetAnnotation(SnapshotNames.UseExistingFile, "true"));
+        await _world.StepAsync();
+
+        Assert.Equal(["Ready True"], _world.Only.Status.Conditions!.Select(Words));
+        Assert.Single(_world.Written);
+    }
+
+    [Theory]
+    [InlineData(true, "Verified")]
+    [InlineData(false, "FileMissing")]
+    public async Task A_snapshot_that_was_running_is_done_only_if_its_file_was_written(bool isWritten, string reason)
+    {
+        _world.AreJobsStuck = !isWritten;
+        _world.AddSnapshot(SnapshotHarness.ToS3());
+        await _world.StepAsync(1);
+        V1Job job = Assert.Single(_world.Api.All<V1Job>());
+        Restore(hasRecord: true);
+        _world.Api.Add(new V1Job { Metadata = BackupTool.CopyOf(job.Metadata), Spec = job.Spec });
+        _world.AreJobsStuck = false;
+
+        await _world.StepAsync();
+
+        Assert.Equal(reason, SnapshotReport.ReasonOf(_world.Only));
+        Assert.Equal(isWritten ? 1 : 0, _world.Written.Count);
+        Assert.Empty(_world.Api.All<V1Job>());
+    }
+
+    [Fact]
+    public async Task A_file_that_cannot_be_verified_is_never_deleted()
+    {
+        await TakeAsync();
+        Restore(hasRecord: false);
+        _world.Api.Change<V1KvSnapshot>("one", each => each.SetAnnotation(SnapshotNames.UseExistingFile, "true"));
+        await _world.StepAsync(3);
+        _world.DoJobsFail = true;
+        await _world.StepAsync();
+        Assert.True(_world.Only.Status is { Phase: SnapshotReport.Failed, Owner: not null });
+
+        _world.DoJobsFail = false;
+        _world.Delete("one");
+        await _world.StepAsync();
+
+        Assert.Single(_world.Kept);
+    }
+
+    [Fact]
+    public async Task A_forced_replace_keeps_the_file_and_a_later_deletion_removes_it()
+    {
+        await TakeAsync();
+        V1KvSnapshot copy = BackupTool.CopyOf(_world.Only);
+        _world.Delete("one");
+        _world.Api.Add(copy);
+        await _world.StepAsync();
+        Assert.Single(_world.Kept);
+
+        _world.Delete("one");
+        await _world.StepAsync();
+        Assert.Empty(_world.Kept);
+    }
+
+    [Theory]
+    [InlineData("demo/one.db", "demo/two.db")]
+    [InlineData("\"ab\"", "\"$(AWS_SECRET_ACCESS_KEY)\"")]
+    [InlineData("{", "[")]
+    public async Task A_record_that_does_not_describe_its_KvSnapshot_is_ignored(string text, string replacement)
+    {
+        await TakeAsync();
+        EditRecord("one", text, replacement);
+        Restore(hasRecord: true);
+
+        await _world.StepAsync();
+
+        Assert.Equal(SnapshotReport.Failed, _world.Only.Status.Phase);
+    }
+
+    [Theory]
+    [InlineData(false, false, "Verified")]
+    [InlineData(true, false, "DestinationNotAllowed")]
+    [InlineData(false, true, "DestinationNotAllowed")]
+    public async Task A_bucket_in_use_stays_allowed_unless_there_is_a_list(bool hasList, bool isRestored, string reason)
+    {
+        await TakeAsync();
+        if (isRestored)
+            Restore(hasRecord: true);
+        _world.Api.Change<V1KvCluster>("demo", each => each.Spec.AllowedSnapshotDestinations = hasList ? [] : null);
+        _world.AddSnapshot(SnapshotHarness.ToS3(), name: "two");
+        _world.AddSnapshot(new SnapshotDestination { S3 = new() { Bucket = "other" } }, name: "zero");
+
+        await _world.StepAsync();
+
+        Assert.Equal(["Verified", reason, "DestinationNotAllowed"], _world.Snapshots.Select(SnapshotReport.ReasonOf));
+    }
+
+    public void Dispose() => _world.Dispose();
+
+    private static string Words(V1Condition condition) => $"{condition.Type} {condition.Status}";
+
+    private Task TakeAsync()
+    {
+        _world.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
+        return _world.StepAsync();
+    }
+
+    private void EditRecord(string name, string text, string replacement) =>
+        _world.Api.Change<V1KvSnapshot>(name, each => each.SetAnnotation(
+            SnapshotNames.Record, each.GetAnnotation(SnapshotNames.Record)!.Replace(text, replacement)));
+
+    /// <summary>Recreates the objects while no operator runs.</summary>
+    /// <param name="uid">The KvCluster's new UID; null if it stays.</param>
+    private void Restore(bool hasRecord, string? uid = null)
+    {
+        foreach (V1KvSnapshot snapshot in _world.Snapshots)
+            _world.Api.Add(BackupTool.CopyOf(snapshot, hasRecord));
+        foreach (V1Job job in _world.Api.All<V1Job>())
+            _world.Api.Remove<V1Job>(job.Name());
+        if (uid is not null)
+            _world.Recreate(uid);
+        _world.StartWatching();
+    }
+}
