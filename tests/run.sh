@@ -51,6 +51,7 @@ ensure_tools() {
     command -v xz >/dev/null || missing+=(xz-utils)
     command -v curl >/dev/null || missing+=(curl)
     command -v jq >/dev/null || missing+=(jq)
+    command -v lua5.1 >/dev/null || missing+=(lua5.1)
     command -v npm >/dev/null || missing+=(npm)
     command -v unzip >/dev/null || missing+=(unzip)
     command -v buildah >/dev/null || missing+=(buildah)

@@ -27,7 +27,7 @@ image:
 # -- Secrets used to pull the operator image, as a list of { name: ... }.
 imagePullSecrets: []
 
-# -- Number of operator pods. One is the leader; the others stand by with their caches synced.
+# -- Number of operator pods. Use 2 in production. One is the leader; the others stand by with their caches synced.
 replicaCount: 1
 
 # -- Namespaces in which the operator manages clusters. Empty means all namespaces. If set, the operator gets a Role in
@@ -144,7 +144,7 @@ deploymentAnnotations: {}
 nodeSelector: {}
 # -- Tolerations of the operator pod.
 tolerations: []
-# -- Affinity of the operator pod. If empty, replicas prefer to run on different nodes.
+# -- Affinity of the operator pod. If empty, replicas prefer to run on different nodes and zones.
 affinity: {}
 # -- Topology spread constraints of the operator pod.
 topologySpreadConstraints: []

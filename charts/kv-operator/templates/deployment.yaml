@@ -161,6 +161,12 @@ spec:
                 labelSelector:
                   matchLabels:
                     {{- include "kv-operator.selectorLabels" . | nindent 20 }}
+            - weight: 50
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    {{- include "kv-operator.selectorLabels" . | nindent 20 }}
         {{- end }}
       {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints:

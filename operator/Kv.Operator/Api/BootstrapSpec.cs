@@ -10,12 +10,11 @@ namespace Kv.Operator.Api;
     "has(self.fromSnapshot) != has(self.fromEtcd)",
     "set exactly one source in spec.bootstrap: fromSnapshot or fromEtcd")]
 [ValidationRule(
-    "has(self.fromSnapshot) == has(oldSelf.fromSnapshot) && " +
-    "(!has(self.fromSnapshot) || self.fromSnapshot == oldSelf.fromSnapshot)",
-    "spec.bootstrap.fromSnapshot cannot be changed: it is used only when the cluster is created")]
+    "has(self.fromSnapshot) == has(oldSelf.fromSnapshot)",
+    "spec.bootstrap cannot be changed from one kind of source to the other")]
 public sealed class BootstrapSpec : ApiModel
 {
-    [Description("Restores the new cluster from a snapshot. Cannot be changed later.")]
+    [Description("Restores the new cluster from a snapshot. Cannot be changed once the cluster has formed.")]
     public SnapshotSource? FromSnapshot { get; set; }
 
     [Description(

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using k8s.Models;
 using Kv.Kubernetes.Crds;
 using Kv.Kubernetes.Json;
@@ -8,11 +9,20 @@ namespace Kv.Operator.Api;
 public static class CrdFiles
 {
     public static IReadOnlyList<V1CustomResourceDefinition> Definitions { get; } =
-        [CrdGenerator.Of<V1KvCluster>(), CrdGenerator.Of<V1KvSnapshot>()];
+        [Unobserved(CrdGenerator.Of<V1KvCluster>()), Unobserved(CrdGenerator.Of<V1KvSnapshot>())];
 
     /// <summary>File names and contents.</summary>
     public static IEnumerable<(string Name, string Text)> All() => Definitions.Select(definition =>
         ($"{definition.Metadata.Name!.Split('.')[0]}.yaml", ToYaml(definition)));
+
+    /// <summary>Helm and Flux consider an object without a status ready. With this default, they wait until the
+    /// operator has seen it.</summary>
+    private static V1CustomResourceDefinition Unobserved(V1CustomResourceDefinition definition)
+    {
+        definition.Spec.Versions!.Single().Schema!.OpenAPIV3Schema!.Properties!["status"].DefaultProperty =
+            new JsonObject { ["observedGeneration"] = 0 };
+        return definition;
+    }
 
     private static string ToYaml(V1CustomResourceDefinition definition)
     {

@@ -13,6 +13,11 @@ public sealed class KvClusterStatus : ApiModel
     [Description("The metadata.uid that this status was written for. A status with another UID is discarded.")]
     public string? ObservedUid { get; set; }
 
+    [Description(
+        "Time when the operator last confirmed this status. It is renewed every five minutes, so an older time means " +
+        "that the status may be out of date.")]
+    public DateTime? ObservedAt { get; set; }
+
     [Description("One-word summary of the cluster's state, such as Running. See conditions for details.")]
     public string? Phase { get; set; }
 

@@ -86,4 +86,7 @@ public sealed class KvScheduleStatus : ApiModel
 
     [Description("Time when the next snapshot is due.")]
     public DateTime? NextRun { get; set; }
+
+    [Description("Time when the destination was last checked for the snapshots of an earlier cluster.")]
+    public DateTime? DestinationCheckedAt { get; set; }
 }

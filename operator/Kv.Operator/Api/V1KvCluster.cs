@@ -15,6 +15,7 @@ namespace Kv.Operator.Api;
 [GenericAdditionalPrinterColumn(".status.leader", "Leader", "string")]
 [GenericAdditionalPrinterColumn(".status.phase", "Phase", "string")]
 [GenericAdditionalPrinterColumn(".metadata.creationTimestamp", "Age", "date")]
+[GenericAdditionalPrinterColumn(".status.observedAt", "Observed", "date")]
 [GenericAdditionalPrinterColumn(".status.message", "Message", "string", Priority = 1)]
 [Description("A replicated, etcd-compatible key-value store.")]
 [ValidationRule(
@@ -31,6 +32,12 @@ namespace Kv.Operator.Api;
     "(!has(self.spec.storage.storageClassName) || " +
     "self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))",
     "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass")]
+[ValidationRule(
+    "!has(oldSelf.status) || !(has(oldSelf.status.clusterId) || has(oldSelf.status.recovery)) || " +
+    "!has(oldSelf.spec) || !has(oldSelf.spec.bootstrap) || !has(oldSelf.spec.bootstrap.fromSnapshot) || " +
+    "!has(self.spec) || !has(self.spec.bootstrap) || !has(self.spec.bootstrap.fromSnapshot) || " +
+    "self.spec.bootstrap.fromSnapshot == oldSelf.spec.bootstrap.fromSnapshot",
+    "spec.bootstrap.fromSnapshot cannot be changed: the cluster has already formed")]
 // Only a new object has no status. StorageSpec checks changes, so a stored byte count stays valid.
 [ValidationRule(
     "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || " +

@@ -105,11 +105,23 @@ public sealed class S3Destination : S3Store
 
 public sealed class KvSnapshotStatus : ApiModel
 {
+    [Description("The metadata.generation that this status is based on.")]
+    public long? ObservedGeneration { get; set; }
+
     [Description("Phase of the snapshot: Pending, Running, Verifying, Done or Failed.")]
     public string? Phase { get; set; }
 
     [Description("Details of the current phase, such as what the snapshot is waiting for or why it failed.")]
     public string? Message { get; set; }
+
+    [Description("ID of the cluster that the snapshot was taken of, in hexadecimal.")]
+    public string? ClusterId { get; set; }
+
+    [Description("True if this KvSnapshot was restored or copied, and refers to a file that an earlier one wrote.")]
+    public bool? Restored { get; set; }
+
+    [Description("For a restored KvSnapshot, the UID of the KvSnapshot that wrote the file.")]
+    public string? Owner { get; set; }
 
     [Description("Revision of the key-value store at which the snapshot was taken.")]
     public long? Revision { get; set; }
@@ -136,6 +148,8 @@ public sealed class KvSnapshotStatus : ApiModel
 
     [ItemsMaximum(16)]
     [XListMapKeys("type")]
-    [Description("Conditions of the snapshot. Ready is true once the snapshot is stored and verified.")]
+    [Description(
+        "Conditions of the snapshot. Ready is true once the snapshot is stored and verified. Stalled is true if it " +
+        "has failed.")]
     public IList<V1Condition>? Conditions { get; set; }
 }

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
@@ -9,11 +10,15 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Operator.Hosting;
 
 /// <summary>The KvCluster controller. Reconciling and finalizing run the same logic.</summary>
-public sealed class KvClusterController(ClusterReconciler reconciler, ILogger logger)
+public sealed class KvClusterController(ClusterReconciler reconciler, IKubernetesClient client, ILogger logger)
     : IEntityController<V1KvCluster>, IEntityFinalizer<V1KvCluster>
 {
     /// <summary>The retry delay after the cluster rejects a change. Retrying sooner would not help.</summary>
     private static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(1);
+
+    /// <summary>Long, because this is the only write to a cluster at rest, and every watcher of it sees each one.
+    /// </summary>
+    private static readonly TimeSpan BetweenStamps = TimeSpan.FromMinutes(5);
 
     public Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
         V1KvCluster entity, CancellationToken cancellationToken) =>
@@ -36,6 +41,8 @@ public sealed class KvClusterController(ClusterReconciler reconciler, ILogger lo
         try
         {
             TimeSpan? again = await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancelled);
+            if (again is not null)
+                await StampAsync(entity, cancelled);
             return ReconciliationResult<V1KvCluster>.Success(entity, again ?? otherwise);
         }
         catch (MemberCallException refused)
@@ -47,6 +54,24 @@ public sealed class KvClusterController(ClusterReconciler reconciler, ILogger lo
         {
             // A concurrent write or a stale cache caused a conflict. Reconcile again.
             return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(100));
+        }
+    }
+
+    /// <summary>Renews status.observedAt, whose age shows that no operator is watching the cluster.</summary>
+    private async Task StampAsync(V1KvCluster cluster, CancellationToken cancelled)
+    {
+        DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
+        if (cluster.Status.ObservedAt is not { } last || now - last < BetweenStamps)
+            return;
+        V1KvCluster changed = KubernetesJson.Clone(cluster);
+        changed.Status.ObservedAt = now;
+        try
+        {
+            await client.PatchStatusAsync(cluster, changed, cancelled);
+        }
+        catch (KubernetesException outdated) when (outdated.IsConflict || outdated.IsNotFound)
+        {
+            // The pass has just changed the cluster. The next one tries again.
         }
     }
 }

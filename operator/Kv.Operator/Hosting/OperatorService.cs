@@ -88,7 +88,10 @@ internal sealed class OperatorService(
 
         var schedules = services.GetRequiredService<SnapshotScheduleController>();
         how = new ControllerOptions { Name = "snapshotschedule", Informer = _followed };
-        runtime.AddController(schedules, how, builder => builder
-            .Watches<V1KvSnapshot>(_followed, SnapshotScheduleController.ClusterOf));
+        runtime.AddController(schedules, how, builder =>
+        {
+            builder.Filter = SnapshotScheduleController.Matters;
+            builder.Watches<V1KvSnapshot>(_followed, SnapshotScheduleController.ClusterOf);
+        });
     }
 }

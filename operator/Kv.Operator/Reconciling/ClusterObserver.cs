@@ -62,6 +62,7 @@ public sealed class ClusterObserver(
 
         (RestoreSource? snapshot, string? problem) =
             await new SnapshotFinder(client).FindAsync(layout, record, wanted.Recovery, stop);
+        podsFound = [.. podsFound.Select(pod => RestoreCorrection.Apply(pod, pods, layout, snapshot))];
         var found = new ObservedCluster
         {
             Now = clock.GetUtcNow(),

@@ -89,13 +89,14 @@ public static class Conditions
         if (FaultTolerance.Of(scene, status) is { } tolerance)
             writer.Set(FaultTolerance.ConditionType, tolerance.IsTolerant, tolerance.Reason, tolerance.Message);
         writer.Set(Exposure.ConditionType, exposure.IsOpen, exposure.Reason, exposure.Message);
-        status.Conditions = [.. writer.Written, .. OfSchedules(status)];
+        status.Conditions =
+            [.. DeploymentTools.Adapt(writer.Written, step, status.Conditions, scene.Now), .. OfSchedules(status)];
     }
 
     /// <summary>The snapshot schedule's conditions, which another controller writes and which must be preserved.
     /// </summary>
     private static IEnumerable<V1Condition> OfSchedules(KvClusterStatus status) =>
-        (status.Conditions ?? []).Where(condition => condition.Type == SchedulePlan.ConditionType);
+        (status.Conditions ?? []).Where(ScheduleReconciler.Writes);
 
     private static void Available(Writer writer, PlanContext scene, Step step)
     {

@@ -25,6 +25,7 @@ public static class StatusReport
 
         status.ObservedGeneration = layout.Cluster.Generation();
         status.ObservedUid = layout.Uid;
+        status.ObservedAt ??= seen.Observed.Now.UtcDateTime;
         status.Replicas = scene.StayingCount;
         status.ReadyReplicas = scene.Members.Count(
             member => (member.IsHealthy || step.IsLockedOut) && member.Pod?.ReadySince is not null);

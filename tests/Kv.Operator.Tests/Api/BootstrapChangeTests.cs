@@ -5,8 +5,8 @@ using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Api;
 
-/// <summary>A cluster bootstraps only once, so its bootstrap source must be complete at creation and cannot change.
-/// </summary>
+/// <summary>A cluster bootstraps only once, so its bootstrap source must be complete at creation and cannot change
+/// once the cluster has formed.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixture<ApiServerFixture>
 {
@@ -55,11 +55,23 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
     public async Task The_bootstrap_spec_is_immutable(string bootstrap, string patch, string message)
     {
         string path = await CreateAsync(bootstrap);
+        await server.Client.MergeAsync($"{path}/status", JsonFields.ParseObject("""{"status":{"clusterId":"c1"}}"""));
 
         var refused = await Assert.ThrowsAsync<ApiFaultException>(() => server.Client.MergeAsync(
             path, JsonFields.ParseObject($$"""{ "spec": { "bootstrap": {{patch}} } }""")));
 
         Assert.Contains(message, refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_cluster_that_has_not_formed_accepts_another_snapshot()
+    {
+        string path = await CreateAsync(Named);
+
+        await server.Client.MergeAsync(
+            path, JsonFields.ParseObject("""{"spec":{"bootstrap":{"fromSnapshot":{"name":"weekly"}}}}"""));
+
+        Assert.Equal("weekly", (await server.Client.GetAsync(path)).Text("spec", "bootstrap", "fromSnapshot", "name"));
     }
 
     private Task<string> CreateAsync(string bootstrap) =>

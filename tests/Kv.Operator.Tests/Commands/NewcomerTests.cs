@@ -32,7 +32,7 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
         string yaml = await Kubectl.RunAsync("get", "kvc", "demo", "-o", "yaml");
         string wide = await Kubectl.RunAsync("get", "kvc", "-o", "wide");
 
-        Assert.Equal(["NAME", "VERSION", "REPLICAS", "READY", "LEADER", "PHASE", "AGE"], Words(lines[0]));
+        Assert.Equal(["NAME", "VERSION", "REPLICAS", "READY", "LEADER", "PHASE", "AGE", "OBSERVED"], Words(lines[0]));
         string[] demo = Words(lines[1]);
         Assert.Equal(("demo", "3", "3", "Running"), (demo[0], demo[2], demo[3], demo[5]));
         Assert.StartsWith("demo-", demo[4], StringComparison.Ordinal);

@@ -27,7 +27,7 @@ public sealed class LifecycleTests : IDisposable
 
     public LifecycleTests()
     {
-        _backups = new SnapshotHarness(_world) { MayCollide = true };
+        _backups = new SnapshotHarness(_world);
         _keys = new SimulatedKeys(_world, _backups);
         _backups.AddSecret();
         WatchedDeletions.Define(_world.Api);
@@ -342,7 +342,10 @@ public sealed class LifecycleTests : IDisposable
     {
         if (call is not { What: "delete V1KvSnapshot", Before: V1KvSnapshot expired })
             return;
-        Assert.Equal(_world.Cluster!.Uid(), expired.GetAnnotation(Names.ClusterUid));
+        if (expired.Status.ClusterId is { } id && _world.Cluster!.Status.ClusterId is { } current)
+            Assert.Equal(current, id);
+        else
+            Assert.Equal(_world.Cluster!.Uid(), expired.GetAnnotation(Names.ClusterUid));
         Assert.Contains(_backups.Snapshots, other => other.Uid() != expired.Uid() && SnapshotReport.IsGood(other));
         _unwanted.Add(SnapshotStorage.Of(expired).Url);
     }

@@ -70,6 +70,8 @@ public sealed partial class ReasonTests
         }
 
         yield return ("Ready", "AllAsWanted");
+        foreach (string reason in Rows("Stalled"))
+            yield return ("Stalled", reason);
         foreach (string obstacle in Enum.GetNames<Obstacle>())
         {
             yield return ("Progressing", obstacle);

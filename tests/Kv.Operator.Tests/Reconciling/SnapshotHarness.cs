@@ -1,3 +1,7 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
@@ -12,6 +16,7 @@ namespace Kv.Operator.Tests.Reconciling;
 /// crashed operator is replaced by a new one with no in-memory state.</summary>
 internal sealed class SnapshotHarness : IDisposable
 {
+    private readonly Dictionary<string, DateTimeOffset> _times = [];
     private SnapshotReconciler _snapshots;
     private ScheduleReconciler _schedules;
 
@@ -60,9 +65,8 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>If set, Jobs fail.</summary>
     public bool DoJobsFail { get; set; }
 
-    /// <summary>If set, another snapshot's file at the location fails the Job, as in kv-node, instead of the test.
-    /// </summary>
-    public bool MayCollide { get; init; }
+    /// <summary>If set, Jobs run an image without the command <c>snapshot latest</c>.</summary>
+    public bool HasEarlierImage { get; set; }
 
     /// <summary>If set, Jobs get no pod.</summary>
     public bool AreJobsStuck { get; set; }
@@ -74,10 +78,48 @@ internal sealed class SnapshotHarness : IDisposable
 
     public V1KvSnapshot Only => Assert.Single(Snapshots);
 
-    public void AddSnapshot(SnapshotDestination destination, SnapshotDeletion deletion = SnapshotDeletion.Retain) =>
+    public V1KvCluster Cluster => Api.All<V1KvCluster>()[0];
+
+    public V1Condition? ConditionOf(string type) =>
+        Cluster.Status.Conditions?.FirstOrDefault(each => each.Type == type);
+
+    /// <summary>Replaces the KvCluster with a new object that resumes the same cluster.</summary>
+    public void Recreate(string uid) => Api.Add(new V1KvCluster
+    {
+        Metadata = new V1ObjectMeta { Name = "demo", NamespaceProperty = "default", Uid = uid },
+        Spec = Cluster.Spec,
+        Status = new KvClusterStatus { ClusterId = Cluster.Status.ClusterId, Members = Cluster.Status.Members },
+    });
+
+    /// <summary>Replaces the KvCluster with one that has formed a new cluster, with the ID that etcd derives.</summary>
+    [System.Diagnostics.CodeAnalysis.SuppressMessage("Security", "CA5350", Justification = "etcd uses SHA-1.")]
+    public void Form(string uid)
+    {
+        Recreate(uid);
+        byte[] seed = Encoding.UTF8.GetBytes($"http://demo-0.demo-peers.default.svc.cluster.local:2380{uid}");
+        ulong id = BinaryPrimitives.ReadUInt64BigEndian(SHA1.HashData(SHA1.HashData(seed).AsSpan(0, 8)));
+        Api.Change<V1KvCluster>("demo", cluster => cluster.Status.ClusterId = $"{id:x}");
+    }
+
+    /// <summary>Schedules hourly snapshots to S3.</summary>
+    public void Schedule(int keepLast) => Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Snapshots =
+        new() { Schedule = "0 * * * *", Destination = ToS3(), Retention = new() { KeepLast = keepLast } });
+
+    public async Task HoursAsync(int count)
+    {
+        await StepAsync();
+        for (int hour = 0; hour < count; hour++)
+        {
+            Clock.Advance(TimeSpan.FromHours(1));
+            await StepAsync(20);
+        }
+    }
+
+    public void AddSnapshot(
+        SnapshotDestination destination, SnapshotDeletion deletion = SnapshotDeletion.Retain, string name = "one") =>
         Api.Add(new V1KvSnapshot
         {
-            Metadata = new V1ObjectMeta { Name = "one", NamespaceProperty = "default" },
+            Metadata = new V1ObjectMeta { Name = name, NamespaceProperty = "default" },
             Spec = new KvSnapshotSpec { Cluster = "demo", Destination = destination, DeletionPolicy = deletion },
         });
 
@@ -153,7 +195,7 @@ internal sealed class SnapshotHarness : IDisposable
     {
         var events = new Listener(Events);
         return (new SnapshotReconciler(Api, events, new OperatorDefaults(), Clock) { Deletions = Deletions?.Watch },
-            new ScheduleReconciler(Api, events, Clock));
+            new ScheduleReconciler(Api, events, new OperatorDefaults(), Clock));
     }
 
     public void RunJobs()
@@ -169,17 +211,14 @@ internal sealed class SnapshotHarness : IDisposable
     private void Run(V1Job job)
     {
         IList<string> args = job.Spec.Template.Spec!.Containers![0].Args!;
-        string owner = ValueOf(args, "--owner");
-        string message = "";
-        bool isOccupied = MayCollide && args[1] == "take" &&
-            Kept.GetValueOrDefault(ValueOf(args, "--to"), owner) != owner;
-        bool fails = DoJobsFail || isOccupied;
-        if (fails)
-            message = """{"error":"the disk is on fire"}""";
-        else if (args[1] == "take")
-            message = Take(ValueOf(args, "--to"), owner);
-        else if (Kept.GetValueOrDefault(ValueOf(args, "--at")) == owner)
-            Kept.Remove(ValueOf(args, "--at"));
+        string message = DoJobsFail ? Error("the disk is on fire") : args[1] switch
+        {
+            "take" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), ValueOf(args, "--endpoints") != ","),
+            "latest" when HasEarlierImage => "Unrecognized command",
+            "latest" => Latest(ValueOf(args, "--in"), ValueOf(args, "--before")),
+            _ => Remove(ValueOf(args, "--at"), ValueOf(args, "--owner")),
+        };
+        bool fails = !message.StartsWith('{') || message.StartsWith("{\"error\"", StringComparison.Ordinal);
 
         V1Pod pod = PodOf(job, message, fails);
         if (HasSidecar)
@@ -193,11 +232,36 @@ internal sealed class SnapshotHarness : IDisposable
         });
     }
 
-    private string Take(string url, string owner)
+    private static string Error(string text) => $$"""{"error":"{{text}}"}""";
+
+    private string Take(string url, string owner, bool hasEndpoints)
     {
-        Assert.True(Kept.TryAdd(url, owner) || Kept[url] == owner, $"{url} is another's.");
-        Written.Add(url);
+        if (Kept.TryGetValue(url, out string? other) && other != owner)
+            return Error($"{url} already exists and belongs to {other}, so it was not overwritten or deleted.");
+        if (!hasEndpoints && other is null)
+            return Error("no member responded at ; check the endpoints and the TLS settings");
+        if (Kept.TryAdd(url, owner))
+        {
+            Written.Add(url);
+            _times[url] = Clock.GetUtcNow();
+        }
+
         return """{"revision":7,"size":512,"sha256":"ab","location":"x","verified":true}""";
+    }
+
+    private string Remove(string url, string owner)
+    {
+        if (Kept.GetValueOrDefault(url) == owner)
+            Kept.Remove(url);
+        return "{}";
+    }
+
+    private string Latest(string folder, string before)
+    {
+        var limit = DateTimeOffset.Parse(before, CultureInfo.InvariantCulture);
+        string[] urls =
+            [.. Kept.Keys.Where(url => url.StartsWith(folder, StringComparison.Ordinal) && _times[url] < limit)];
+        return $$"""{"count":{{urls.Length}},"location":"{{urls.MaxBy(url => _times[url])}}"}""";
     }
 
     private static V1Pod PodOf(V1Job job, string message, bool fails) => new()

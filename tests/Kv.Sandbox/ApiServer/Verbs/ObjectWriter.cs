@@ -221,6 +221,10 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
             IReadOnlyList<string> unknown = Schemas.SchemaDefaulting.Prune(type.Schema, value);
             ReportUnknown(unknown, options);
             Schemas.SchemaDefaulting.Fill(type.Schema, value);
+
+            // Kubernetes drops a new object's status after defaulting. It gets its default again when it is read.
+            if (old is null && type.HasStatus)
+                value.Remove("status");
             faults.AddRange(new Schemas.SchemaValidator("").Validate(type.Schema, value, old));
         }
 

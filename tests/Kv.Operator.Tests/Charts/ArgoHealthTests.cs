@@ -1,0 +1,83 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Planning;
+using Kv.Operator.Tests.Programs;
+using Kv.Operator.Tests.Reconciling;
+using Kv.Sandbox.Json;
+
+namespace Kv.Operator.Tests.Charts;
+
+/// <summary>Runs the Argo CD health checks on objects that the reconcilers wrote. Like Argo CD, the test uses Lua 5.1
+/// without its libraries.</summary>
+public sealed class ArgoHealthTests
+{
+    [Fact]
+    public async Task The_health_of_a_cluster_follows_its_life()
+    {
+        using var harness = new Harness();
+        Task<string> HealthAsync() => HealthOfAsync(harness.Cluster!);
+        Assert.StartsWith("Progressing: Waiting for the operator", await HealthAsync(), StringComparison.Ordinal);
+
+        await harness.StepUntilAsync(() => harness.Cluster!.Status.Phase == "Joining");
+        Assert.StartsWith("Progressing: ", await HealthAsync(), StringComparison.Ordinal);
+        await harness.SettleAsync();
+        Assert.Equal("Healthy: The cluster is healthy and matches its spec.", await HealthAsync());
+
+        harness.Change(cluster => cluster.Spec.Paused = true);
+        Assert.StartsWith("Progressing: ", await HealthAsync(), StringComparison.Ordinal);
+        await harness.StepUntilAsync(() => harness.Cluster!.Status.Phase == "Paused");
+        Assert.StartsWith("Suspended: Reconciliation is paused", await HealthAsync(), StringComparison.Ordinal);
+
+        harness.Change(cluster => (cluster.Spec.Paused, cluster.Spec.Storage.Quota) = (null, "much"));
+        await harness.StepUntilAsync(() => harness.Cluster!.Status.Phase == "Invalid");
+        Assert.StartsWith("Degraded: spec.storage.quota", await HealthAsync(), StringComparison.Ordinal);
+
+        harness.Change(cluster => cluster.Spec.Storage.Quota = null);
+        await harness.SettleAsync();
+        foreach (V1Pod pod in harness.Api.All<V1Pod>())
+            harness.Kubelet.Troubles[pod.Name()] = PodProblem.Crashing;
+        await harness.StepUntilAsync(() => harness.Cluster!.Status.Phase == "Unavailable");
+        Assert.StartsWith("Degraded: ", await HealthAsync(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, "Healthy: The snapshot of revision 7 is stored and verified.")]
+    [InlineData(true, "Degraded: The snapshot failed: the disk is on fire")]
+    public async Task A_snapshot_progresses_until_it_is_done_or_has_failed(bool fails, string health)
+    {
+        using var world = new SnapshotHarness { DoJobsFail = fails };
+        world.AddClaim();
+        world.AddSnapshot(SnapshotHarness.ToClaim());
+        Assert.StartsWith("Progressing: ", await HealthOfAsync(world.Only), StringComparison.Ordinal);
+
+        await world.StepAsync();
+
+        Assert.Equal(health, await HealthOfAsync(world.Only));
+    }
+
+    private static async Task<string> HealthOfAsync<TEntity>(TEntity entity)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
+    {
+        string yaml = await File.ReadAllTextAsync(Path.Combine(ChartFiles.Folder, "argocd-health.yaml"));
+        string? script = YamlReader.Read(yaml)[0]
+            .Text("data", $"resource.customizations.health.{Names.Group}_{entity.Kind}");
+        string program = $$"""
+            local check = assert(loadstring([==[{{script}}]==]))
+            setfenv(check, { ipairs = ipairs, obj = {{ToLua(KubernetesJson.SerializeToNode(entity))}} })
+            local health = check()
+            io.write(health.status, ": ", health.message)
+            """;
+        return await Tool.RunAsync(new ProcessStartInfo("lua5.1", ["-e", program]), TimeSpan.FromSeconds(60));
+    }
+
+    private static string ToLua(JsonNode? node) => node switch
+    {
+        JsonObject map => $"{{{string.Join(", ", map.Select(each => $"['{each.Key}'] = {ToLua(each.Value)}"))}}}",
+        JsonArray list => $"{{{string.Join(", ", list.Select(ToLua))}}}",
+        JsonValue value when value.TryGetValue(out string? text) => $"[==[{text}]==]",
+        _ => node?.ToJsonString() ?? "nil",
+    };
+}
