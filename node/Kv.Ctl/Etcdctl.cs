@@ -10,9 +10,9 @@ public static class Etcdctl
 {
     /// <summary>Runs the command line of this process and returns the exit code.</summary>
     /// <param name="arguments">The arguments that follow the program's name.</param>
-    public static async Task<int> RunAsync(string[] arguments, ICertificateReader certificates)
+    public static async Task<int> RunAsync(string[] arguments, ICertificateReader certificates, OfflineCommands offline)
     {
-        using var terminal = new ProcessTerminal(certificates);
+        using var terminal = new ProcessTerminal(certificates, offline);
         return await RunAsync(ProcessTerminal.RestoreBytes(arguments), terminal);
     }
 
@@ -45,18 +45,21 @@ public static class Etcdctl
         }
 
         var path = CommandPath.Find(CommandTree.CreateRoot(), arguments);
-        if (path is { Commands.Count: 1, UnknownWord: { } unknown })
-        {
-            throw new CommandException(
-                ExitCode.Error, $"unknown command \"{unknown}\" for \"etcdctl\"\nRun 'etcdctl --help' for usage.");
-        }
+        string name = string.Join(' ', path.Commands.Select(command => command.Name));
+        string hint = $"\nRun '{name} --help' for usage.";
+        if (path.UnknownWord is { } unknown)
+            throw new CommandException(ExitCode.Error, $"unknown command \"{unknown}\" for \"{name}\"{hint}");
 
         Arguments parsed = path.Parse();
-        if (parsed.IsOn(Flag.Help) || path.Command.Run is not { } run)
+        if (parsed.IsOn(Flag.Help))
         {
             terminal.Write(HelpText.Of(path));
             return;
         }
+
+        // etcd's etcdctl prints help and exits with 0, which a script takes for success.
+        if (path.Command.Run is not { } run)
+            throw new CommandException(ExitCode.Error, path.MissingCommand(name) + hint);
 
         GlobalFlags.ApplyVariables(parsed, path.InheritedFlags, terminal);
         using var context = new CommandContext(parsed, terminal);

@@ -21,11 +21,12 @@ public static class InvokedName
             : (link, arguments);
     }
 
+    // People who keep several versions use names such as etcdctl3 or etcdctl-v3.5. These must not start a server.
     private static string Of(string path) => Path.GetFileName(path) switch
     {
         Etcd => Etcd,
-        Etcdctl => Etcdctl,
-        Etcdutl => Etcdutl,
+        var name when name.Contains(Etcdctl, StringComparison.OrdinalIgnoreCase) => Etcdctl,
+        var name when name.Contains(Etcdutl, StringComparison.OrdinalIgnoreCase) => Etcdutl,
         _ => Own,
     };
 }

@@ -3,7 +3,6 @@ using Kv.Primitives;
 using Kv.Server.Crypto;
 using Kv.Server.Proxy;
 using Kv.Server.Startup;
-using Kv.Storage;
 using Kv.Tools;
 using Kv.Tools.Commands;
 
@@ -16,9 +15,9 @@ internal static class Program
     {
         (string program, string[] arguments) = InvokedName.Resolve(commandLine);
         if (program == InvokedName.Etcdctl)
-            return await Etcdctl.RunAsync(arguments, new CertificateReader());
+            return await Etcdctl.RunAsync(arguments, new CertificateReader(), NodeCommands.Run);
         if (program == InvokedName.Etcdutl || NodeCommands.IsCommand(arguments))
-            return new NodeCommands(new RealDisk(), Console.Out, Console.Error).Run(arguments);
+            return NodeCommands.Run(arguments, Console.Out, Console.Error);
         if (arguments is ["probe", string url])
             return await HealthProbe.RunAsync(url, Console.Out, Console.Error);
         if (ProxyCommands.IsCommand(arguments))

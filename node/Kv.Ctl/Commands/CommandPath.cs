@@ -36,6 +36,10 @@ internal sealed record CommandPath(IReadOnlyList<Command> Commands, IReadOnlyLis
         return path;
     }
 
+    /// <summary>The error for a command line that ends at a group of commands.</summary>
+    public string MissingCommand(string typed) =>
+        $"\"{typed}\" needs a command: {string.Join(", ", Command.Children.Select(child => child.Name))}";
+
     public Arguments Parse()
     {
         try

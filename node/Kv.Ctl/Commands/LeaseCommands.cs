@@ -75,6 +75,8 @@ internal static class LeaseCommands
         }
 
         await renewal.RunAsync(context.Client.CommandTimeout, Print, context.Terminal.Interrupted);
+        if (!renewal.WasAnswered)
+            throw new CommandException(ExitCode.BadConnection, RequestException.TimedOut);
         if (context.Printer.IsSimple)
             context.Terminal.WriteLine($"{Name(id)} expired or revoked.");
 

@@ -15,10 +15,12 @@ internal static class SnapshotCommand
 {
     private const int BufferBytes = 64 * 1024;
 
-    public static Command Group => new("snapshot", "Save snapshots")
+    public static Command Group => new("snapshot", "Save, inspect and restore snapshots")
     {
-        Details = "To inspect or restore a snapshot, run \"etcdutl snapshot status\" or \"etcdutl snapshot restore\".",
-        Children = [new("save <filename>", "Save a snapshot of one endpoint to a file", SaveAsync)],
+        Children =
+        [
+            new("save <filename>", "Save a snapshot of one endpoint to a file", SaveAsync), .. SnapshotFileCommands.All,
+        ],
     };
 
     private static async Task SaveAsync(CommandContext context)

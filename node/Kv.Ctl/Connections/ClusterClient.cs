@@ -20,6 +20,8 @@ internal readonly record struct CallPolicy(bool IsRepeatable, TimeSpan? TimeLimi
 /// cannot have executed it.</summary>
 internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) : IDisposable
 {
+    private const string OldAuthRevision = "revision of auth store is old";
+
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan TimerMax = TimeSpan.FromMilliseconds(int.MaxValue);
 
@@ -67,11 +69,15 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
         return await RetryAsync(attempt, policy, cancelled);
     }
 
-    /// <summary>Returns whether a new login can cure this error.</summary>
-    public bool NeedsLogin(string error) => settings.Login is not null && error.Split("etcdserver: ")[^1] is
-        "invalid auth token" or "revision of auth store is old" or "user name is empty";
+    /// <summary>Returns whether the server refused an outdated identity, which a retry renews. A certificate is checked
+    /// again with each request, but a token from <c>--auth-jwt-token</c> stays outdated.</summary>
+    public bool IsIdentityStale(string error) =>
+        NeedsLogin(error) || (_token is "" && error.EndsWith(OldAuthRevision, StringComparison.Ordinal));
 
     public void Dispose() => _picker.Dispose();
+
+    private bool NeedsLogin(string error) => settings.Login is not null && error.Split("etcdserver: ")[^1] is
+        "invalid auth token" or OldAuthRevision or "user name is empty";
 
     private async Task<T> RetryAsync<T>(
         Func<MemberConnection, CallOptions, Task<T>> attempt, CallPolicy policy, CancellationToken cancelled)
@@ -116,7 +122,7 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
     /// <summary>Returns if the call should be retried, and throws otherwise.</summary>
     private void OnFailed(MemberConnection member, Status status, CallPolicy policy)
     {
-        if (NeedsLogin(status.Detail))
+        if (IsIdentityStale(status.Detail))
             return;
         bool isLearner = status.Detail == "etcdserver: rpc not supported for learner";
         bool isDown = status.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled

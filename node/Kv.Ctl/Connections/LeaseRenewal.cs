@@ -4,53 +4,83 @@ using Grpc.Core;
 
 namespace Kv.Ctl.Connections;
 
-/// <summary>Keeps a lease alive, through any member that responds.</summary>
+/// <summary>Keeps a lease alive, through any member that responds. All renewals share one stream, because a member that
+/// shuts down refuses new calls but serves open streams for some seconds.</summary>
 internal sealed class LeaseRenewal(ClusterClient client, long id)
 {
     private const int RenewalsPerLifetime = 3;
 
     private static readonly TimeSpan IntervalMax = TimeSpan.FromDays(1);
 
+    // The lease is known to exist for _lifetime after the timestamp _renewedAt.
+    private long _renewedAt;
+    private TimeSpan _lifetime;
+
+    /// <summary>Whether a member has answered a renewal.</summary>
+    public bool WasAnswered { get; private set; }
+
     /// <summary>The response has a TTL of 0 if the lease does not exist.</summary>
-    public Task<LeaseKeepAliveResponse> RenewAsync(TimeSpan limit, CancellationToken cancelled) => client.RunAsync(
-        (member, call) => AttemptAsync(member, call, limit / 2), new(IsRepeatable: true, limit), cancelled);
+    public Task<LeaseKeepAliveResponse> RenewAsync(TimeSpan limit, CancellationToken cancelled)
+    {
+        (_renewedAt, _lifetime) = (Stopwatch.GetTimestamp(), limit);
+        return client.RunAsync(
+            (member, call) => FollowAsync(member, call, renewed: null), new(IsRepeatable: true, limit), cancelled);
+    }
 
     /// <summary>Returns when the lease is revoked, or has not been renewed within its TTL.</summary>
     /// <param name="remaining">The time limit for the first renewal.</param>
     public async Task RunAsync(TimeSpan remaining, Action<LeaseKeepAliveResponse> renewed, CancellationToken cancelled)
     {
+        (_renewedAt, _lifetime) = (Stopwatch.GetTimestamp(), remaining);
+        using var expiry = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        expiry.CancelAfter(Limit(remaining, RenewalsPerLifetime * IntervalMax));
         try
         {
-            while (await RenewAsync(remaining, cancelled) is { TTL: > 0 } response)
-            {
-                long start = Stopwatch.GetTimestamp();
-                renewed(response);
-                var lifetime = TimeSpan.FromSeconds(response.TTL);
-                await Task.Delay(Limit(lifetime / RenewalsPerLifetime), cancelled);
-                remaining = lifetime - Stopwatch.GetElapsedTime(start);
-            }
+            await client.RunAsync(
+                (member, call) => FollowAsync(member, call, OnRenewed),
+                new(IsRepeatable: true, TimeLimit: null),
+                expiry.Token);
         }
-        catch (RequestException failure) when (failure.StatusCode == StatusCode.DeadlineExceeded)
+        catch (OperationCanceledException) when (!cancelled.IsCancellationRequested)
         {
             // The lease must be presumed expired.
         }
+
+        void OnRenewed(LeaseKeepAliveResponse response)
+        {
+            expiry.CancelAfter(Limit(_lifetime, RenewalsPerLifetime * IntervalMax));
+            renewed(response);
+        }
     }
 
-    private static TimeSpan Limit(TimeSpan time) => TimeSpan.FromTicks(Math.Clamp(time.Ticks, 0, IntervalMax.Ticks));
+    private static TimeSpan Limit(TimeSpan time, TimeSpan max) =>
+        TimeSpan.FromTicks(Math.Clamp(time.Ticks, 0, max.Ticks));
 
-    // A frozen member gets only part of the time, so that another can still renew the lease.
-    private async Task<LeaseKeepAliveResponse> AttemptAsync(
-        MemberConnection member, CallOptions options, TimeSpan limit)
+    /// <param name="renewed">Null to renew only once.</param>
+    private async Task<LeaseKeepAliveResponse> FollowAsync(
+        MemberConnection member, CallOptions options, Action<LeaseKeepAliveResponse>? renewed)
     {
         using var attempt = CancellationTokenSource.CreateLinkedTokenSource(options.CancellationToken);
-        attempt.CancelAfter(Limit(limit));
         using var call = member.Leases.LeaseKeepAlive(options.WithCancellationToken(attempt.Token));
-        await call.RequestStream.SendAsync(new LeaseKeepAliveRequest { ID = id });
-        LeaseKeepAliveResponse response = await call.ResponseStream.ReceiveAsync();
+        while (true)
+        {
+            // A frozen member gets only part of the time, so that another can still renew the lease.
+            attempt.CancelAfter(Limit((_lifetime - Stopwatch.GetElapsedTime(_renewedAt)) / 2, IntervalMax));
+            await call.RequestStream.SendAsync(new LeaseKeepAliveRequest { ID = id });
+            LeaseKeepAliveResponse response = await call.ResponseStream.ReceiveAsync();
+            WasAnswered = true;
+            if (response.TTL <= 0 || renewed is null)
+            {
+                // Servers count a stream that is reset as a failed request.
+                await Task.WhenAny(call.RequestStream.CompleteAsync());
+                await Task.WhenAny(call.ResponseStream.MoveNext(attempt.Token));
+                return response;
+            }
 
-        // Servers count a stream that is reset as a failed request.
-        await call.RequestStream.CompleteAsync();
-        await Task.WhenAny(call.ResponseStream.MoveNext(attempt.Token));
-        return response;
+            attempt.CancelAfter(Timeout.InfiniteTimeSpan);
+            (_renewedAt, _lifetime) = (Stopwatch.GetTimestamp(), TimeSpan.FromSeconds(response.TTL));
+            renewed(response);
+            await Task.Delay(Limit(_lifetime / RenewalsPerLifetime, IntervalMax), options.CancellationToken);
+        }
     }
 }

@@ -38,7 +38,7 @@ internal sealed class Watcher(ClusterClient client, WatchCreateRequest request)
         while (true)
         {
             WatchResponse response = await call.ResponseStream.ReceiveAsync();
-            if (client.NeedsLogin(response.CancelReason))
+            if (client.IsIdentityStale(response.CancelReason))
                 throw new RpcException(new Status(StatusCode.Unauthenticated, response.CancelReason));
             if (response.Canceled)
                 return response;

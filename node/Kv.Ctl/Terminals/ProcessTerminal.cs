@@ -18,7 +18,8 @@ internal sealed class ProcessTerminal : Terminal, IDisposable
     private volatile bool _isTrapping;
     private uint[]? _savedMode;
 
-    public ProcessTerminal(ICertificateReader certificates) : base(certificates) => _signals =
+    public ProcessTerminal(ICertificateReader certificates, OfflineCommands offline)
+        : base(certificates, offline) => _signals =
     [
         PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => OnSignal(signal, exitCode: 130)),
         PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => OnSignal(signal, exitCode: 143)),

@@ -5,7 +5,7 @@ using Kv.Ctl.Parsing;
 namespace Kv.Ctl.Terminals;
 
 /// <summary>The standard streams, variables and signals of a command. Tests replace it to run in-process.</summary>
-internal abstract class Terminal(ICertificateReader certificates)
+internal abstract class Terminal(ICertificateReader certificates, OfflineCommands offline)
 {
     private const int BatchLength = 32 * 1024;
 
@@ -15,6 +15,8 @@ internal abstract class Terminal(ICertificateReader certificates)
     public abstract CancellationToken Interrupted { get; }
 
     public ICertificateReader Certificates => certificates;
+
+    public OfflineCommands Offline => offline;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -207,9 +207,11 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
     private static async ValueTask EndAsync(PlainHttpCall http, Status status, bool isOfMany)
     {
         byte[] error = JsonResponse.OfError((int)status.StatusCode, status.Detail, isOfMany);
+        if (isOfMany || http.HasStarted)
+            error = [.. error, .. LineEnd];
         if (http.HasStarted)
         {
-            await http.ResponseBody.WriteAsync((byte[])[.. error, .. LineEnd], http.Cancelled);
+            await http.ResponseBody.WriteAsync(error, http.Cancelled);
             return;
         }
 

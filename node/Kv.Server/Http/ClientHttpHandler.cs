@@ -14,6 +14,12 @@ namespace Kv.Server.Http;
 internal sealed class ClientHttpHandler(
     MonitoringEndpoints site, JsonGateway? gateway, NodeConfiguration configuration, Func<bool> isAuthOn)
 {
+    // The first sentence is etcd's. Clients such as Apache APISIX look for it.
+    private const string NamedCertificate =
+        "CommonName of client sending a request against gateway will be ignored and not used as expected. The JSON "
+        + "gateway cannot authenticate by a certificate. Use a client certificate without a common name, and log in "
+        + "with a password.";
+
     private readonly HttpAccess _access = new(configuration.Http);
     private readonly PlainHttpMethod _pages = PlainHttpBridge.ToMethod(
         (request, cancelled) => site.AnswerClientAsync(request, configuration.Http, cancelled));
@@ -50,7 +56,6 @@ internal sealed class ClientHttpHandler(
         X509Certificate2? certificate = call.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
         return certificate is null || CertificateNames.CommonName(certificate).Length == 0
             ? null
-            : PlainResponse.Refuse(400,
-                "The JSON gateway cannot authenticate by a certificate's common name. Send an auth token.");
+            : PlainResponse.Refuse(400, NamedCertificate);
     }
 }

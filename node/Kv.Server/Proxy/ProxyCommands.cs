@@ -5,6 +5,7 @@ using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Crypto;
 using Kv.Server.Logging;
+using Kv.Tools.Commands;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Proxy;
@@ -44,8 +45,9 @@ internal sealed class ProxyCommands
     {
         if (arguments is ["grpc-proxy", ..])
             return Task.FromResult(Fail(NoGrpcProxy));
-        ParseResult parsed = new ProxyCommands().Build().Parse(arguments is [_] ? [.. arguments, "--help"] : arguments);
-        return parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
+        return GoCommandLine.Parse(new ProxyCommands().Build(), InvokedName.Etcd, arguments, Console.Error)
+            ?.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null })
+            ?? Task.FromResult(ExitFailed);
     }
 
     private static Option<string> Text(string name, string value, string description) =>

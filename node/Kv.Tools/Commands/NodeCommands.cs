@@ -59,6 +59,10 @@ public sealed class NodeCommands
     public static bool IsCommand(IReadOnlyList<string> arguments) =>
         arguments.Count > 0 && Names.Contains(arguments[0]);
 
+    /// <summary>Runs a command on the real disk and returns its exit code.</summary>
+    public static int Run(IReadOnlyList<string> arguments, TextWriter output, TextWriter error) =>
+        new NodeCommands(new RealDisk(), output, error).Run(arguments);
+
     /// <summary>Runs the command and returns its exit code.</summary>
     public int Run(IReadOnlyList<string> arguments)
     {
@@ -71,18 +75,14 @@ public sealed class NodeCommands
         root.Options.Add(_timeout);
         if (arguments is [Completion.Request, ..])
         {
-            foreach (var item in root.Parse([.. arguments.Skip(1), ""]).GetCompletions())
+            foreach (var item in root.Parse([.. arguments.Skip(1), ""], GoCommandLine.Literal).GetCompletions())
                 _output.WriteLine(item.Label);
             return ExitOk;
         }
 
-        var parsed = root.Parse(arguments is [] or ["help", ..] ? [.. arguments.Skip(1), "--help"] : arguments);
-        if (parsed.Errors.Count == 0)
-            return parsed.Invoke(new InvocationConfiguration { Output = _output, Error = _error });
-
-        foreach (var fault in parsed.Errors)
-            _error.WriteLine($"Error: {fault.Message}");
-        return ExitError;
+        IEnumerable<string> words = arguments is ["help", ..] ? [.. arguments.Skip(1), "--help"] : arguments;
+        ParseResult? parsed = GoCommandLine.Parse(root, InvokedName.Etcdutl, words, _error);
+        return parsed?.Invoke(new InvocationConfiguration { Output = _output, Error = _error }) ?? ExitError;
     }
 
     private Command Snapshot()

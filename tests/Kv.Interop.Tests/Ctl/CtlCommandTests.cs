@@ -165,12 +165,59 @@ public sealed class CtlCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_write_is_sent_again_if_roles_changed_while_it_was_in_progress()
+    {
+        var stale = new Status(StatusCode.InvalidArgument, "etcdserver: revision of auth store is old");
+        using var terminal = new CtlRun();
+        using var context = new CommandContext(new Arguments(GlobalFlags.All, ["--endpoints", Endpoint]), terminal);
+        using var withToken = new CommandContext(
+            new Arguments(GlobalFlags.All, ["--endpoints", Endpoint, "--auth-jwt-token=old"]), terminal);
+        int attempts = 0;
+
+        await context.Client.WriteAsync(FailEveryOtherTime);
+        await Assert.ThrowsAsync<RequestException>(() => withToken.Client.WriteAsync(FailEveryOtherTime));
+
+        AsyncUnaryCall<Etcdserverpb.StatusResponse> FailEveryOtherTime(MemberConnection member, CallOptions call) =>
+            attempts++ % 2 == 0 ? throw new RpcException(stale) : member.Maintenance.StatusAsync(new(), call);
+    }
+
+    [Fact]
+    public async Task Snapshots_are_verified_and_restored_as_in_3_5()
+    {
+        string file = _folder["saved"];
+        await AskAsync(Endpoint, "put a 1");
+        await AskAsync(Endpoint, $"snapshot save {file}");
+        Assert.Contains("\"revision\":2,", await AskAsync(Endpoint, $"-w json snapshot status {file}"));
+        await AskAsync(Endpoint, $"--data-dir {_folder["restored"]} snapshot restore {file} --skip-hash-check=0");
+        Assert.True(Directory.Exists(_folder["restored/member/wal"]));
+
+        using (FileStream cut = File.OpenWrite(file))
+            cut.SetLength(cut.Length / 2);
+        Assert.Equal(1, (await TryAsync(Endpoint, $"snapshot status {file}")).ExitCode);
+        Assert.Equal(1, (await TryAsync(Endpoint, $"snapshot restore {file} --data-dir {_folder["cut"]}")).ExitCode);
+    }
+
+    [Theory]
+    [InlineData("--debug=false", 1, "\"etcdctl\" needs a command: get, put")]
+    [InlineData("lease", 1, "\"etcdctl lease\" needs a command: grant, revoke")]
+    [InlineData("snapshot verify file", 1, "unknown command \"verify\" for \"etcdctl snapshot\"")]
+    [InlineData("lease keep-alive 1 --command-timeout=100ms", 2, "context deadline exceeded")]
+    public static async Task A_command_that_did_nothing_fails(string command, int exitCode, string message)
+    {
+        ProgramRun run = await TryAsync(Loopback.NextAddress(), command);
+        Assert.Equal((exitCode, ""), (run.ExitCode, run.Output));
+        Assert.StartsWith($"Error: {message}", run.Errors);
+    }
+
+    [Fact]
     public async Task The_binary_works_in_shell_scripts()
     {
         const string Script = """
             set -e; cd "$1"; export PATH="$1:$PATH" ETCDCTL_ENDPOINTS=$2; ln -s "$0" etcdutl
             "$0" /usr/local/bin/etcd --version | grep -o '^etcd V'
             "$0" /usr/local/bin/etcdutl version | grep -o '^etcdutl'
+            ln -s "$0" etcdctl-v3.5; etcdctl-v3.5 version | grep '^etcdctl' >/dev/null
+            ln -s "$0" etcdutl3; etcdutl3 version | grep '^etcdutl' >/dev/null
             printf '\0\376' | "$0" etcdctl put $'k\377'
             "$0" /usr/local/bin/etcdctl get k --prefix | od -An -tx1
             etcdctl lock l printenv ETCD_LOCK_REV

@@ -71,6 +71,30 @@ public sealed class CtlConnectionTests
         Assert.Equal("PUT\na\n1\nPUT\na\n2\nPUT\na\n3\n", watch.Output);
     }));
 
+    /// <summary>etcd refuses new calls while it shuts down, but serves open streams until their clients leave.
+    /// </summary>
+    [Fact]
+    public async Task A_lease_is_renewed_while_its_member_shuts_down()
+    {
+        using var folder = new TempDirectory();
+
+        // The long election timeout also lengthens the shutdown, and the lease is renewed every 2 s.
+        var settings = new NodeSettings(folder["m1"]) { Extra = ["--election-timeout=3000"] };
+        await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Etcd35, settings);
+        string lease = (await AskAsync(node.Endpoint, "lease grant 6")).Split(' ')[1];
+        string renewed = $"lease {lease} keepalived with TTL(6)\n";
+        using CtlRun watch = Begin(node.Endpoint, "watch a --rev 1");
+        await AskAsync(node.Endpoint, "put a 1");
+        await watch.WaitForAsync("1\n");
+        using CtlRun renewal = Begin(node.Endpoint, $"lease keep-alive {lease}");
+        await renewal.WaitForAsync(renewed);
+
+        await node.SendAsync("TERM");
+        Assert.True(await node.WaitForOutputAsync("closing etcd server", ProgramRun.TimeMax));
+
+        await renewal.WaitForAsync(renewal.Output + renewed);
+    }
+
     [Fact]
     public async Task Commands_fail_over_and_report_unreachable_endpoints()
     {

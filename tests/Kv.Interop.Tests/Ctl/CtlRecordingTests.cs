@@ -11,13 +11,16 @@ public sealed class CtlRecordingTests
     private const string RecordedClient = "127.0.0.1:26020";
     private const string RecordedUnreachable = "127.0.0.1:26998";
 
+    // 3.7 answers "snapshot status" with help and exit code 0. Ours runs it, as 3.5 does.
+    private const int SnapshotStatus = 106;
+
     [Fact]
-    public Task With_our_node_every_command_matches() => ReplayAsync(NodeProgram.Ours, excluded: []);
+    public Task With_our_node_every_command_matches() => ReplayAsync(NodeProgram.Ours, excluded: [SnapshotStatus]);
 
     // A 3.5 server does not send the status and hash fields that commands 4 to 9 print.
     [Fact]
     public Task With_etcd_every_command_matches_that_its_version_allows() =>
-        ReplayAsync(NodeProgram.Etcd35, excluded: [4, 5, 6, 7, 8, 9, .. RecordedExclusions.OfEtcd35.Keys]);
+        ReplayAsync(NodeProgram.Etcd35, excluded: [4, 5, 6, 7, 8, 9, SnapshotStatus, .. RecordedExclusions.OfEtcd35.Keys]);
 
     private static async Task ReplayAsync(NodeProgram program, int[] excluded)
     {

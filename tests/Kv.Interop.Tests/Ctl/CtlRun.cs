@@ -3,11 +3,12 @@ using Kv.Ctl;
 using Kv.Ctl.Terminals;
 using Kv.Interop.Tests.Processes;
 using Kv.Server.Crypto;
+using Kv.Tools.Commands;
 
 namespace Kv.Interop.Tests.Ctl;
 
 /// <summary>One command of our etcdctl, run inside the test process.</summary>
-internal sealed class CtlRun() : Terminal(new CertificateReader()), IDisposable
+internal sealed class CtlRun() : Terminal(new CertificateReader(), NodeCommands.Run), IDisposable
 {
     private readonly CancellationTokenSource _interrupted = new();
     private readonly SemaphoreSlim _written = new(0);

@@ -34,7 +34,7 @@ internal static class VersionDifferences
         ("3.7 applies --hex to IDs", "fields.*--hex", @"^""(ClusterID|MemberID|Lease)"" : \w+", "$1"),
         ("3.5 crashes", "fields alarm disarm", Everything, ""),
         ("3.5 fails to encode the response", "protobuf lease revoke", @"(?s)\Aexit [04]\n.*", ""),
-        ("3.7 leaves this command to etcdutl", "snapshot status", Everything, ""),
+        ("3.5 calls the command deprecated", "snapshot status", @"^Deprecated: .*\n+", ""),
         ("3.5 prints a usage error twice", "", @"(?s)^(Error: [^\n]*\n)(.*)^\1", "$1$2"),
         ("the help texts are our own", "", @"(?s)^(NAME:|Usage:|[A-Z][^:\n]*\n\nUsage:).*?(?=^--- errors|\z)", ""),
     ];

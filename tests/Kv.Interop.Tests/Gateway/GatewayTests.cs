@@ -178,6 +178,18 @@ public sealed class GatewayTests
         Assert.Equal(200, (await SendAsync(client, new Uri("http://localhost"), "/v3/kv/put", Put)).Status);
     }
 
+    [Fact]
+    public async Task A_stream_that_begins_with_an_error_ends_with_a_line_feed()
+    {
+        using var folder = new TempDirectory();
+        await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(folder["m1"]));
+        using var client = new HttpClient();
+
+        (_, string body) = await SendAsync(client, node.Url, "/v3/watch", """{"create_request":1}""");
+
+        Assert.Matches("""\A\{"error":.*\}\n\z""", body);
+    }
+
     private static HttpRequestMessage Post(Uri node, string path, string body) =>
         new(HttpMethod.Post, new Uri(node, path)) { Content = new StringContent(body, Encoding.UTF8) };
 

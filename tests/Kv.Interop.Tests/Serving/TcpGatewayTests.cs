@@ -86,6 +86,18 @@ public sealed class TcpGatewayTests
     });
 
     [Fact]
+    public Task A_flag_may_precede_the_command() => CheckAsync(async (program, _) =>
+    {
+        string self = Loopback.NextAddress();
+        ProgramRun run = await program.RunAsync("gateway", $"--endpoints={self}", "start", $"--listen-addr={self}");
+        Assert.Contains("should not resolve to the gateway listen addr", run.Output + run.Errors);
+    });
+
+    [Fact]
+    public async Task The_gateway_fails_without_a_command() =>
+        Assert.Equal(1, (await NodeProgram.Ours.RunAsync("gateway")).ExitCode);
+
+    [Fact]
     public async Task The_grpc_proxy_command_names_the_alternatives()
     {
         ProgramRun run = await NodeProgram.Ours.RunAsync("grpc-proxy", "start");

@@ -88,7 +88,8 @@ public sealed class AdvisoryTests
         using HttpResponseMessage answer = await client.PostAsync(new Uri($"https://{http}/v3/kv/range"), body);
         Assert.Equal(HttpStatusCode.BadRequest, answer.StatusCode);
         string said = await answer.Content.ReadAsStringAsync();
-        Assert.Contains("cannot authenticate by a certificate", said, StringComparison.Ordinal);
+        Assert.StartsWith("CommonName of client sending a request against gateway", said, StringComparison.Ordinal);
+        Assert.Contains("Use a client certificate without a common name", said, StringComparison.Ordinal);
     }
 
     private static async Task WatchesNoMoreAsync(AuthCluster node, string token)
