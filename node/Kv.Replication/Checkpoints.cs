@@ -18,6 +18,7 @@ public sealed class Checkpoints(
     private ulong _last;
     private long _bytes;
     private bool _isUnderWay;
+    private string? _downgradedTo;
 
     /// <summary>Sets the index of the WAL's newest snapshot. Call this at startup and after installing a snapshot.
     /// </summary>
@@ -35,7 +36,7 @@ public sealed class Checkpoints(
     {
         _bytes += bytes;
         bool isDue = applied.Index >= _last + options.EntriesMax || _bytes >= options.BytesMax;
-        if (!isDue || Volatile.Read(ref _isUnderWay))
+        if (!HasJustDowngraded() && (!isDue || Volatile.Read(ref _isUnderWay)))
             return;
 
         observer?.OnTriggered(applied.Index, _last);
@@ -44,6 +45,14 @@ public sealed class Checkpoints(
         var snapshot = new LogSnapshot(applied.Index, applied.Term, ConfStates.ToLog(conf));
         byte[] members = store.Members.ToV2StoreJson();
         store.Backend.ForceCommit(() => log.Post(writer => Record(writer, snapshot, members)));
+    }
+
+    // An older etcd refuses to start if an entry after the newest snapshot has set a later version.
+    private bool HasJustDowngraded()
+    {
+        string? before = _downgradedTo;
+        _downgradedTo = store.Members.Downgrade == store.Members.Version ? store.Members.Version : null;
+        return _downgradedTo is not null && _downgradedTo != before;
     }
 
     private void Record(LogWriter writer, LogSnapshot snapshot, byte[] members)

@@ -161,6 +161,9 @@ internal static class FlagList
             "a process on a copy of a member's data can make the cluster lose writes. Not an etcd flag."),
         Text("announced-version", ProductText.ServerVersion,
             "The etcd version that this member reports. Not an etcd flag."),
+        Text("max-cluster-version", "3.5",
+            "The highest cluster and storage version that this member sets as leader: 3.5, 3.6 or 3.7. An older etcd "
+            + "can then use the data only after a downgrade. Not an etcd flag.").OneOf("3.5", "3.6", "3.7"),
         Duration("downgrade-check-time", "5s",
             "How often to check whether a downgrade has finished; 0 disables the check."),
         Text("v2-deprecation", "write-only", "If the data directory holds API v2 keys, kv-node refuses to start. Set "

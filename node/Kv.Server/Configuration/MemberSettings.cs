@@ -26,6 +26,9 @@ public sealed record MemberSettings
     /// <summary>Whether a peer's process must be confirmed at its peer URL.</summary>
     public required bool VerifiesPeerProcesses { get; init; }
 
+    /// <summary>The highest cluster version that this member sets, as MAJOR.MINOR.</summary>
+    public required string ClusterVersionMax { get; init; }
+
     /// <summary>Whether any client or metrics listener uses TLS.</summary>
     public bool ServesClientsByTls =>
         ListenClientUrls.Concat(ListenClientHttpUrls).Concat(ListenMetricsUrls).Any(url => url.IsTls);

@@ -59,6 +59,7 @@ internal static class SettingsBinder
         AdvertiseClientUrls = settings.Urls("advertise-client-urls"),
         AnnouncedVersion = settings.Text("announced-version"),
         VerifiesPeerProcesses = settings.Switch("verify-peer-processes"),
+        ClusterVersionMax = settings.Text("max-cluster-version"),
     };
 
     private static BootstrapSettings Bootstrap(Settings settings)

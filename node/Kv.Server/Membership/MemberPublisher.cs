@@ -37,7 +37,7 @@ internal sealed class MemberPublisher(
             stop);
         if (members.Version.Length > 0 || members.Members.Count > 1)
             return;
-        Version highest = ProductVersion.HighestCluster(settings.AnnouncedVersion);
+        Version highest = ProductVersion.HighestCluster(settings.AnnouncedVersion, settings.ClusterVersionMax);
         await UntilLoggedAsync(
             () => new InternalRaftRequest
             {

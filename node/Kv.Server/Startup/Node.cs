@@ -204,7 +204,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     {
         MembershipStore members = member.Store.Members;
         var versions = new MemberVersions(member.MemberId, configuration.Member.AnnouncedVersion, members, peers);
-        var monitor = new VersionMonitor(versions, members, replicated.View, services.Log, TimeProvider.System);
+        var monitor = new VersionMonitor(
+            versions, configuration.Member.ClusterVersionMax, members, replicated.View, services.Log, TimeProvider.System);
         var downgrades = new DowngradeMonitor(
             versions,
             members,

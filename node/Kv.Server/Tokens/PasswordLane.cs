@@ -8,8 +8,9 @@ using Hashing = BCrypt.Net.BCrypt;
 namespace Kv.Server.Tokens;
 
 /// <summary>Hashes and verifies passwords. bcrypt is slow by design (about 50 ms at cost 10), so it runs on dedicated
-/// low-priority threads, one per two processors. Logins therefore do not delay reads and writes. If the queue is full,
-/// requests are rejected at once.</summary>
+/// threads. A few checks a second run at normal priority, so that a login on a busy machine does not time out. The rest
+/// run at low priority, on one thread per two processors, so that a flood of logins does not delay reads and writes. If
+/// their queue is full, requests are rejected at once.</summary>
 internal sealed class PasswordLane : IDisposable
 {
     // bcrypt uses only the first 72 bytes. Go's implementation refuses to hash longer passwords.
@@ -17,23 +18,36 @@ internal sealed class PasswordLane : IDisposable
 
     private const int WaitingPerThread = 64;
 
+    // After a burst of this size, checks at normal priority use about a quarter of one processor.
+    private const int PromptBurst = 8;
+    private static readonly TimeSpan PromptInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly BlockingCollection<Work> _prompt = new(PromptBurst);
     private readonly BlockingCollection<Work> _waiting;
+    private readonly Lock _gate = new();
+    private readonly TimeProvider _time;
+    private readonly int _burst;
     private readonly int _cost;
     private readonly string _nobodys;
+    private double _promptAllowance; // guarded by _gate
+    private long _allowanceAt; // guarded by _gate
 
     /// <param name="cost">The bcrypt cost for new hashes: 2^cost rounds.</param>
     public PasswordLane(int cost)
-        : this(cost, Math.Max(1, Environment.ProcessorCount / 2), WaitingPerThread)
+        : this(cost, Math.Max(1, Environment.ProcessorCount / 2), WaitingPerThread, PromptBurst)
     {
     }
 
-    internal PasswordLane(int cost, int threads, int waitingPerThread)
+    internal PasswordLane(int cost, int threads, int waitingPerThread, int burst = 0, TimeProvider? time = null)
     {
         _cost = cost;
+        _time = time ?? TimeProvider.System;
+        (_burst, _promptAllowance, _allowanceAt) = (burst, burst, _time.GetTimestamp());
         _nobodys = $"$2a${cost:00}$" + new string('.', 53);
         _waiting = new BlockingCollection<Work>(threads * waitingPerThread);
         for (int index = 0; index < threads; index++)
-            new Thread(Run) { IsBackground = true, Name = $"passwords-{index}" }.Start();
+            new Thread(RunAtLowPriority) { IsBackground = true, Name = $"passwords-{index}" }.Start();
+        new Thread(() => Run(_prompt)) { IsBackground = true, Name = "passwords" }.Start();
     }
 
     /// <summary>Returns the bcrypt hash in base64, the form used in Raft entries. Throws with etcd's status if the
@@ -52,7 +66,11 @@ internal sealed class PasswordLane : IDisposable
         Enqueue(() => Verify(password, hash ?? _nobodys) && hash is not null, cancelled);
 
     /// <summary>Lets the threads exit after they finish the queued work.</summary>
-    public void Dispose() => _waiting.CompleteAdding();
+    public void Dispose()
+    {
+        _waiting.CompleteAdding();
+        _prompt.CompleteAdding();
+    }
 
     // The stored hash may be malformed if another program wrote it. No password matches in that case.
     private static bool Verify(string password, string hash)
@@ -71,12 +89,26 @@ internal sealed class PasswordLane : IDisposable
         }
     }
 
-    private Task<T> Enqueue<T>(Func<T> work, CancellationToken cancelled)
+    internal Task<T> Enqueue<T>(Func<T> work, CancellationToken cancelled)
     {
         var done = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         var item = new Work(() => Finish(done, work, cancelled));
-        bool hasRoom = !_waiting.IsAddingCompleted && _waiting.TryAdd(item);
+        bool hasRoom = !_waiting.IsAddingCompleted && (TryAddPrompt(item) || _waiting.TryAdd(item));
         return hasRoom ? done.Task : throw GrpcErrors.ToException(KvError.TooManyRequests);
+    }
+
+    private bool TryAddPrompt(Work item)
+    {
+        lock (_gate)
+        {
+            long now = _time.GetTimestamp();
+            double earned = _time.GetElapsedTime(_allowanceAt, now) / PromptInterval;
+            (_promptAllowance, _allowanceAt) = (Math.Min(_burst, _promptAllowance + earned), now);
+            if (_promptAllowance < 1 || !_prompt.TryAdd(item))
+                return false;
+            _promptAllowance--;
+            return true;
+        }
     }
 
     // Skips the work if the caller has cancelled.
@@ -88,10 +120,15 @@ internal sealed class PasswordLane : IDisposable
             done.TrySetResult(work());
     }
 
-    private void Run()
+    private void RunAtLowPriority()
     {
         ThreadPriorities.LowerPriority();
-        foreach (Work next in _waiting.GetConsumingEnumerable())
+        Run(_waiting);
+    }
+
+    private static void Run(BlockingCollection<Work> queue)
+    {
+        foreach (Work next in queue.GetConsumingEnumerable())
             next.Run();
     }
 

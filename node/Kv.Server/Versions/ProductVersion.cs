@@ -6,16 +6,14 @@ namespace Kv.Server.Versions;
 /// </summary>
 internal static class ProductVersion
 {
-    /// <summary>The version of a new cluster. It is the lowest version that supports everything kv-node writes to the
-    /// log, so etcd 3.5 or later can take over the data. Raising a cluster version later is easy, but lowering it
-    /// requires a cluster-wide downgrade.</summary>
-    public const string InitialCluster = "3.5.0";
-
     /// <summary>The highest cluster version that this member may set: the lower of its announced version and
-    /// <see cref="InitialCluster"/>.</summary>
-    public static Version HighestCluster(string announced)
+    /// <c>--max-cluster-version</c>. The default, 3.5, is the lowest version that supports everything kv-node writes to
+    /// the log, so etcd 3.5 or later can take over the data. Raising a cluster version later is easy, but lowering it
+    /// requires a cluster-wide downgrade.</summary>
+    /// <param name="limit">MAJOR.MINOR.</param>
+    public static Version HighestCluster(string announced, string limit)
     {
-        var most = Version.Parse(InitialCluster);
+        var most = Version.Parse(limit + ".0");
         return PeerVersion.TryParse(announced, out PeerVersion own) && own.ToCluster() is var lower && lower < most
             ? lower
             : most;

@@ -8,10 +8,15 @@ using Membershippb;
 namespace Kv.Server.Versions;
 
 /// <summary>On the leader, sets the cluster version to the oldest member's version, as etcd's monitor does. The version
-/// is capped at <see cref="ProductVersion.InitialCluster"/>, so that members can still move back to etcd 3.5. During a
-/// downgrade, it sets the target version instead.</summary>
+/// is capped at <paramref name="limit"/>, so that members can still move back to that etcd release. During a downgrade,
+/// it sets the target version instead.</summary>
 internal sealed class VersionMonitor(
-    MemberVersions versions, MembershipStore members, ReplicaView view, RequestProposer log, TimeProvider time)
+    MemberVersions versions,
+    string limit,
+    MembershipStore members,
+    ReplicaView view,
+    RequestProposer log,
+    TimeProvider time)
 {
     // The initial cluster version if some member does not report its version.
     private static readonly Version Unknown = new(3, 0, 0);
@@ -46,7 +51,7 @@ internal sealed class VersionMonitor(
             return;
         }
 
-        Version highest = ProductVersion.HighestCluster(versions.Announced);
+        Version highest = ProductVersion.HighestCluster(versions.Announced, limit);
         if (isSet && current >= highest)
             return;
         Version decided = await LowestAsync(highest, stop) ?? Unknown;

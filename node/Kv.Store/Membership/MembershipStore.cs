@@ -83,12 +83,12 @@ public sealed class MembershipStore
         return differences;
     }
 
-    /// <summary>Sets the cluster version. A downgrade also lowers the storage version, so that the older etcd can open
-    /// the file.</summary>
+    /// <summary>Sets the cluster version. The storage version follows it, as in etcd, so that the older etcd can open
+    /// the file after a downgrade.</summary>
     public void SetVersion(string version)
     {
         _backend.Put(StoreBucket.Cluster, MemberRows.VersionKey, Encoding.ASCII.GetBytes(version));
-        LowerStorage(System.Version.Parse(version));
+        SetStorage(System.Version.Parse(version));
         _list = _list with { Version = version };
         _changed?.Invoke();
     }
@@ -150,15 +150,12 @@ public sealed class MembershipStore
             SurplusLearners.Write(_backend, next.Surplus);
     }
 
-    // The storage formats differ only in this key. If the key is missing, the format is 3.5 and is left unchanged.
-    private void LowerStorage(Version to)
+    // The storage formats differ only in this key. If the key is missing, the format is 3.5.
+    private void SetStorage(Version to)
     {
-        bool isThere = _backend.TryGet(StoreBucket.Meta, MetaKeys.StorageVersion, out byte[] stored);
-        if (!isThere || !System.Version.TryParse(Encoding.ASCII.GetString(stored), out Version? format) || format <= to)
-            return;
-        if (to < FirstWrittenDown)
-            _backend.Delete(StoreBucket.Meta, MetaKeys.StorageVersion);
-        else
+        if (to >= FirstWrittenDown)
             _backend.Put(StoreBucket.Meta, MetaKeys.StorageVersion, Encoding.ASCII.GetBytes(to.ToString(3)));
+        else if (_backend.TryGet(StoreBucket.Meta, MetaKeys.StorageVersion, out _))
+            _backend.Delete(StoreBucket.Meta, MetaKeys.StorageVersion);
     }
 }

@@ -1,4 +1,8 @@
+using Etcdserverpb;
 using Kv.Interop.Tests.Processes;
+using Kv.Interop.Tests.Wire;
+using Kv.Storage;
+using Kv.Storage.Log;
 using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;
@@ -27,6 +31,36 @@ public sealed class VersionTests
         Assert.Equal(1, third.ExitCode);
         Assert.Contains(TooOld, third.Output, StringComparison.Ordinal);
         Assert.Contains("\"level\":\"fatal\"", third.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_raised_version_is_stored_and_a_downgrade_records_a_snapshot()
+    {
+        using var folder = new TempDirectory();
+        NodeSettings settings = new(folder["m1"]);
+        await using (NodeProcess first = await NodeProcess.StartAsync(NodeProgram.Ours, settings))
+            Assert.True(await first.WaitForOutputAsync("\"cluster-version\":\"3.5\"", RaiseMax), first.Output);
+        await using NodeProcess node = await NodeProcess.StartAsync(
+            NodeProgram.Ours, settings with { Extra = ["--max-cluster-version=3.7"] });
+        using var client = new ApiClient(node.Url);
+        Assert.True(await node.WaitForOutputAsync("\"cluster-version\":\"3.7\"", RaiseMax), node.Output);
+        Assert.Equal("3.7.0", await StorageVersionAsync());
+
+        await client.CallAsync<DowngradeResponse>(
+            "Maintenance/Downgrade",
+            new DowngradeRequest { Action = DowngradeRequest.Types.DowngradeAction.Enable, Version = "3.6" });
+        Assert.True(await node.WaitForOutputAsync("saved snapshot to disk", RaiseMax), node.Output);
+        Assert.Equal("3.6.0", await StorageVersionAsync());
+        await node.StopAsync();
+
+        // etcd 3.6 reads the entries after the newest snapshot, and stops at one that sets version 3.7.
+        string log = folder["m1/member/wal"];
+        LogSnapshot newest = LogReader.Summarize(new RealDisk(), log).Snapshots[^1];
+        Assert.DoesNotContain(
+            LogReader.Read(new RealDisk(), log, newest).Entries, entry => entry.Data.Span.IndexOf("3.7.0"u8) >= 0);
+
+        async Task<string> StorageVersionAsync() =>
+            (await client.CallAsync<StatusResponse>("Maintenance/Status", new StatusRequest())).StorageVersion;
     }
 
     [Fact]

@@ -18,10 +18,12 @@ public sealed class VersionGuardTests
         Assert.Equal(isTooOld, VersionGuard.IsTooOld(own, cluster, downgrade));
 
     [Theory]
-    [InlineData("3.4.30", "3.4.0")]
-    [InlineData("3.5.30", "3.5.0")]
-    [InlineData("3.7.1", "3.5.0")]
-    [InlineData("something", "3.5.0")]
-    public void A_cluster_is_given_no_version_above_that_of_its_member(string own, string cluster) =>
-        Assert.Equal(cluster, ProductVersion.HighestCluster(own).ToString());
+    [InlineData("3.4.30", "3.5", "3.4.0")]
+    [InlineData("3.5.30", "3.5", "3.5.0")]
+    [InlineData("3.7.1", "3.5", "3.5.0")]
+    [InlineData("something", "3.5", "3.5.0")]
+    [InlineData("3.7.1", "3.6", "3.6.0")]
+    [InlineData("3.6.13", "3.7", "3.6.0")]
+    public void A_cluster_is_given_no_version_above_that_of_its_member(string own, string limit, string cluster) =>
+        Assert.Equal(cluster, ProductVersion.HighestCluster(own, limit).ToString());
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using Grpc.Core;
 using Kv.Server.Tokens;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Tokens;
 
@@ -86,6 +87,22 @@ public sealed class PasswordLaneTests
         Assert.NotEmpty(await first.WaitAsync(Eventually.Deadline));
         foreach (Task<string> other in others[1..])
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => other.WaitAsync(Eventually.Deadline));
+    }
+
+    [Fact]
+    public async Task Only_a_flood_of_checks_runs_at_low_priority()
+    {
+        var time = new ManualTime();
+        using var lane = new PasswordLane(Cost, threads: 1, waitingPerThread: 8, burst: 2, time);
+        Assert.Equal((bool[])[false, false, true], await CheckThriceAsync());
+        time.Advance(TimeSpan.FromMilliseconds(300));
+        Assert.Equal((bool[])[false, true, true], await CheckThriceAsync());
+        time.Advance(TimeSpan.FromHours(1));
+        Assert.Equal((bool[])[false, false, true], await CheckThriceAsync());
+
+        // The numbered threads are those of low priority.
+        Task<bool[]> CheckThriceAsync() => Task.WhenAll(Enumerable.Range(0, 3).Select(_ =>
+            lane.Enqueue(() => Thread.CurrentThread.Name == "passwords-0", default))).WaitAsync(Eventually.Deadline);
     }
 
     private static string Hash(string logged) => Encoding.ASCII.GetString(Convert.FromBase64String(logged));
