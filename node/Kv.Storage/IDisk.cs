@@ -5,6 +5,9 @@ namespace Kv.Storage;
 /// failed write or fsync must end the process, because a retried fsync does not guarantee durability.</summary>
 public interface IDisk
 {
+    /// <summary>The calls that are in progress; null if this disk does not track them.</summary>
+    DiskActivity? Activity => null;
+
     bool FileExists(string path);
 
     bool DirectoryExists(string path);
@@ -31,6 +34,10 @@ public interface IDisk
     void DeleteDirectory(string path);
 
     void SyncDirectory(string path);
+
+    /// <summary>Syncs a directory above the member's own. It may belong to another user or to a read-only file system,
+    /// and is skipped if it cannot be synced for such a reason.</summary>
+    void SyncAncestor(string path) => SyncDirectory(path);
 }
 
 /// <summary>How a file is opened.</summary>

@@ -3,7 +3,9 @@ using System.Diagnostics.CodeAnalysis;
 namespace Kv.Storage;
 
 /// <summary>Deletes large files by truncating them in small steps. Freeing a whole file at once blocks fsyncs on the
-/// same file system: on ext4, deleting 1 GiB stalls the WAL for 250 ms.</summary>
+/// same file system: on ext4, deleting 1 GiB stalls the WAL for 250 ms.
+/// <para>A file is unlinked first, and truncated only if that removed its last name. Another hard link may be a
+/// backup.</para></summary>
 public sealed class LargeFileDeleter
 {
     private const long StepBytes = 4 << 20;
@@ -29,8 +31,8 @@ public sealed class LargeFileDeleter
     public static void Delete(FileStream file)
     {
         ArgumentNullException.ThrowIfNull(file);
-        Shorten(file, 0);
         File.Delete(file.Name);
+        FreeIfUnshared(file);
     }
 
     /// <summary>Truncates a file to <paramref name="length"/> bytes in small steps.</summary>
@@ -62,6 +64,15 @@ public sealed class LargeFileDeleter
         new Thread(Run) { Name = "shredder", IsBackground = true }.Start();
     }
 
+    private static void FreeIfUnshared(FileStream unlinked)
+    {
+        const uint Links = LinuxCalls.StatusLinks;
+        bool isKnown = LinuxCalls.GetStatus(unlinked.SafeFileHandle, "", LinuxCalls.EmptyPath, Links, out var stat) == 0
+            && (stat.Mask & Links) != 0;
+        if (isKnown && stat.LinkCount == 0)
+            Shorten(unlinked, 0);
+    }
+
     private void Run()
     {
         while (TryTake(out FileStream? file))
@@ -69,7 +80,7 @@ public sealed class LargeFileDeleter
             try
             {
                 using (file)
-                    Shorten(file, 0);
+                    FreeIfUnshared(file);
             }
             catch (IOException)
             {

@@ -25,11 +25,16 @@ internal static partial class LinuxCalls
     public const short WriteLock = 1;
     public const short NoLock = 2;
 
+    public const int EmptyPath = 0x1000; // AT_EMPTY_PATH
+    public const uint StatusLinks = 4; // STATX_NLINK
+
     public const int NotFound = 2; // ENOENT
     public const int Interrupted = 4; // EINTR
     public const int WouldBlock = 11; // EAGAIN
     public const int NoAccess = 13; // EACCES
+    public const int InvalidArgument = 22; // EINVAL
     public const int NoSpace = 28; // ENOSPC
+    public const int ReadOnlyFileSystem = 30; // EROFS
     public const int NotSupported = 95; // EOPNOTSUPP
     public const int NoQuota = 122; // EDQUOT
 
@@ -71,6 +76,9 @@ internal static partial class LinuxCalls
     [LibraryImport(LibC, EntryPoint = "fcntl", SetLastError = true)]
     public static partial int LockRange(SafeFileHandle file, int command, in RangeLock range);
 
+    [LibraryImport(LibC, EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int GetStatus(SafeFileHandle file, string path, int flags, uint mask, out FileStatus status);
+
     [LibraryImport(LibC, EntryPoint = "mmap", SetLastError = true)]
     public static partial nint Map(nint address, nuint length, int protection, int flags, SafeFileHandle file, long at);
 
@@ -85,6 +93,17 @@ internal static partial class LinuxCalls
     {
         string message = $"{action} {path}: {Marshal.GetPInvokeErrorMessage(error)} (errno {error})";
         return error is NoSpace or NoQuota ? new DiskFullException(message, error) : new IOException(message, error);
+    }
+
+    /// <summary>The start of <c>struct statx</c>. Unlike <c>struct stat</c>, it is the same on all processors.
+    /// </summary>
+    [StructLayout(LayoutKind.Sequential, Size = 256)]
+    public struct FileStatus
+    {
+        public uint Mask;
+        public uint BlockBytes;
+        public ulong Attributes;
+        public uint LinkCount;
     }
 
     /// <summary><c>struct flock</c>. If only the kind is set, the lock covers the whole file.</summary>

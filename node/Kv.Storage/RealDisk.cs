@@ -13,12 +13,15 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
 
     private readonly LargeFileDeleter _shredder = new();
 
+    public DiskActivity Activity { get; } = new();
+
     public bool FileExists(string path) => File.Exists(path);
 
     public bool DirectoryExists(string path) => Directory.Exists(path);
 
     public IReadOnlyList<string> List(string directory)
     {
+        using DiskCalls tracked = Track("list", directory);
         try
         {
             string[] names = [.. Directory.EnumerateFileSystemEntries(directory).Select(path =>
@@ -40,7 +43,10 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
             FileAccessMode.ReadWrite => LinuxCalls.OpenReadWrite,
             _ => LinuxCalls.OpenReadWrite | LinuxCalls.OpenCreate | LinuxCalls.OpenTruncate,
         };
-        return new RealFile(path, OpenHandle(path, flags), isWritable: mode != FileAccessMode.Read, skipsSyncs);
+        using DiskCalls tracked = Track("open", path);
+        SafeFileHandle handle = OpenHandle(path, flags);
+        bool isWritable = mode != FileAccessMode.Read;
+        return new RealFile(path, handle, isWritable, skipsSyncs, isWritable ? Activity.Track(path) : null);
     }
 
     public void CreateDirectory(string path)
@@ -58,12 +64,14 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
 
     public void Rename(string from, string to)
     {
+        using DiskCalls tracked = Track("rename", from);
         if (LinuxCalls.Rename(from, to) != 0)
             throw LinuxCalls.Failure("rename", $"{from} to {to}");
     }
 
     public void DeleteFile(string path)
     {
+        using DiskCalls tracked = Track("delete", path);
         if (LinuxCalls.Unlink(path) != 0)
             throw LinuxCalls.Failure("delete", path);
     }
@@ -100,9 +108,32 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
     {
         if (skipsSyncs)
             return;
+        using DiskCalls tracked = Track(DiskCalls.Sync, path);
         using SafeFileHandle directory = OpenHandle(path, LinuxCalls.OpenReadOnly);
         if (LinuxCalls.Sync(directory) != 0)
             throw LinuxCalls.Failure("sync directory", path);
+    }
+
+    public void SyncAncestor(string path)
+    {
+        try
+        {
+            SyncDirectory(path);
+        }
+        catch (IOException fault) when (
+            fault.HResult is LinuxCalls.NoAccess or LinuxCalls.InvalidArgument or LinuxCalls.ReadOnlyFileSystem)
+        {
+            // The directory is not readable, or its file system has no fsync. It is then almost never one in which this
+            // process can create an entry. If it is, ext4, XFS and Btrfs persist the entry with the child's own sync.
+        }
+    }
+
+    // Tracks a single call until the result is disposed.
+    private DiskCalls Track(string name, string path)
+    {
+        DiskCalls calls = Activity.Track(path);
+        _ = calls.Begin(name);
+        return calls;
     }
 
     // File.OpenHandle is unsuitable: it takes its own locks, uses mode 0666 and throws exceptions other than

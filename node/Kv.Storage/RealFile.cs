@@ -5,7 +5,8 @@ namespace Kv.Storage;
 
 /// <summary>A file on the real disk. A failed write or fsync must not be retried: the kernel may have dropped the dirty
 /// pages, so a later success is meaningless.</summary>
-internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritable, bool skipsSyncs = false) : IFile
+internal sealed class RealFile(
+    string path, SafeFileHandle handle, bool isWritable, bool skipsSyncs = false, DiskCalls? calls = null) : IFile
 {
     private bool _isLocked;
 
@@ -33,6 +34,7 @@ internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritab
 
     public void Write(long offset, ReadOnlySpan<byte> source)
     {
+        using DiskCall? call = calls?.Begin("write");
         int done = 0;
         while (done < source.Length)
         {
@@ -47,12 +49,14 @@ internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritab
 
     public void SetLength(long length)
     {
+        using DiskCall? call = calls?.Begin("resize");
         while (LinuxCalls.SetLength(handle, length) != 0)
             ThrowUnlessInterrupted("set length of");
     }
 
     public void Preallocate(long length)
     {
+        using DiskCall? call = calls?.Begin("allocate");
         while (LinuxCalls.Allocate(handle, mode: 0, offset: 0, length) != 0)
         {
             // Some network file systems cannot preallocate. There, a full disk shows up as a failed write.
@@ -68,6 +72,7 @@ internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritab
 
     public void Sync()
     {
+        using DiskCall? call = calls?.Begin(DiskCalls.Sync);
         while (!skipsSyncs && LinuxCalls.SyncContent(handle) != 0)
             ThrowUnlessInterrupted("sync");
     }
@@ -107,6 +112,7 @@ internal sealed class RealFile(string path, SafeFileHandle handle, bool isWritab
 
     public void Dispose()
     {
+        calls?.Dispose();
         if (_isLocked)
             Unlock();
         handle.Dispose();

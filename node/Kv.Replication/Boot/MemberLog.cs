@@ -17,7 +17,7 @@ public static class MemberLog
     {
         const ulong FirstTerm = 1;
         if (LogReader.Exists(disk, files.Log))
-            disk.DeleteDirectory(files.Log); // left by an interrupted first start
+            LogCreation.Discard(disk, files.Log); // left by an interrupted first start
         disk.CreateDirectory(files.Snapshots);
         using var writer = LogWriter.Create(disk, files.Log, metadata, options);
         ulong index = 0;
@@ -115,7 +115,7 @@ public static class MemberLog
         string full = Path.TrimEndingDirectorySeparator(path);
         while (Path.GetDirectoryName(full) is { } parent)
         {
-            disk.SyncDirectory(parent.Length == 0 ? "." : parent);
+            disk.SyncAncestor(parent.Length == 0 ? "." : parent);
             full = parent;
         }
     }

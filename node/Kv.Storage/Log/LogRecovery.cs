@@ -4,6 +4,8 @@ namespace Kv.Storage.Log;
 /// </summary>
 internal static class LogRecovery
 {
+    public const string BackupSuffix = ".broken";
+
     private const int ChunkBytes = 1 << 20;
 
     /// <summary>Truncates a torn last write. Returns the path of the backup copy, if one was made.</summary>
@@ -23,7 +25,7 @@ internal static class LogRecovery
 
         // The segment may have been renamed just before the crash.
         disk.SyncDirectory(directory);
-        disk.SyncDirectory(Path.GetDirectoryName(directory)!);
+        disk.SyncAncestor(Path.GetDirectoryName(directory)!);
         return backup;
     }
 
@@ -31,7 +33,7 @@ internal static class LogRecovery
     // acknowledged.
     private static string? TryBackUp(IDisk disk, string directory, IFile source, long length)
     {
-        string path = source.Path + ".broken";
+        string path = source.Path + BackupSuffix;
         try
         {
             using IFile copy = disk.Open(path, FileAccessMode.Create);

@@ -36,8 +36,7 @@ public sealed class LogWriter : IDisposable
     /// does not.</summary>
     public bool NeedsSync { get; private set; }
 
-    /// <summary>Creates the WAL of a new member atomically, by building it in a temporary directory and renaming that
-    /// to <paramref name="directory"/>.</summary>
+    /// <summary>Creates the WAL of a new member atomically.</summary>
     public static LogWriter Create(IDisk disk, string directory, LogMetadata metadata, LogOptions options)
     {
         Invariant.Require(!LogReader.Exists(disk, directory));

@@ -145,13 +145,14 @@ internal static class TornTail
         if (!Frame.TryDecodeLength(header, out long length))
             return false;
 
-        // Detect a corrupted length field by comparing it with the record's header, unless the header's sector was
-        // lost.
+        // Detect a corrupted length field by comparing it with the record's header, unless the header was lost:
+        // with its sector, or because the file's new length did not reach the disk.
+        ReadOnlySpan<byte> record = rest[Math.Min(Frame.HeaderBytes, rest.Length)..];
         long headStart = from + Frame.HeaderBytes;
         long nextSector = NextSector(headStart - 1);
         bool isHeadLost = nextSector < headStart + RecordHeadMax && IsZero(rest, from, nextSector,
             nextSector + SectorBytes);
-        if (!isHeadLost && !IsHeadRight(rest[Math.Min(Frame.HeaderBytes, rest.Length)..], length))
+        if (!isHeadLost && !EndsInHead(record) && !IsHeadRight(record, length))
             return false;
 
         long end = from + Frame.SpanOf(length);
@@ -187,6 +188,18 @@ internal static class TornTail
             return false;
         at++;
         return TrySkipNumber(record, ref at, out long contentLength) && at + contentLength == length;
+    }
+
+    /// <summary>Whether the bytes end before the record's header does.</summary>
+    private static bool EndsInHead(ReadOnlySpan<byte> record)
+    {
+        int at = 3;
+        if (!TrySkipNumber(record, ref at, out _))
+            return at >= record.Length;
+        if (record[1] == (byte)RecordType.Checksum)
+            return false;
+        at++;
+        return !TrySkipNumber(record, ref at, out _) && at >= record.Length;
     }
 
     private static bool TrySkipNumber(ReadOnlySpan<byte> record, ref int at, out long number)

@@ -65,7 +65,7 @@ internal sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
 
     private void RefuseIfNotEmpty(string option, string directory)
     {
-        if (disk.DirectoryExists(directory) && disk.List(directory).Count > 0)
+        if (disk.DirectoryExists(directory) && disk.List(directory).Any(name => name != LogCreation.LostAndFound))
             throw new CommandFailedException($"{option} \"{directory}\" not empty or could not be read");
     }
 

@@ -1,0 +1,49 @@
+using Kv.Storage;
+using Kv.Storage.Log;
+using Kv.Testing;
+
+namespace Kv.Node.Tests.Wal;
+
+/// <summary>A write that extends a segment may reach the disk without the file's new length. The file then ends in the
+/// middle of a record, at any of its bytes.</summary>
+public sealed class CutRecordTests
+{
+    private const string Wal = "/data/wal";
+    private const string Segment = Wal + "/0000000000000000-0000000000000000.wal";
+
+    private static readonly LogOptions Options = new(SegmentBytes: 4096);
+
+    [Fact]
+    public void An_unsynced_write_may_end_at_any_byte()
+    {
+        for (int kept = 1; kept < 240; kept++)
+        {
+            using var disk = new SimulatedDisk(new Random(1));
+            disk.CreateDirectory("/data");
+            CutUnsyncedWrite(disk, kept);
+
+            LogContents contents = LogWriter.Open(disk, Wal, default, Options, out LogWriter writer);
+            using (writer)
+            {
+                Assert.Equal("synced"u8, contents.Entries[0].Data.Span);
+                writer.AppendEntry(0, term: 1, writer.LastIndex + 1, "later"u8);
+                writer.Sync();
+            }
+
+            Assert.Equal("later"u8, LogReader.Read(disk, Wal, default).Entries[^1].Data.Span);
+        }
+    }
+
+    private static void CutUnsyncedWrite(SimulatedDisk disk, int kept)
+    {
+        using var writer = LogWriter.Create(disk, Wal, new LogMetadata(NodeId: 1, ClusterId: 2), Options);
+        using IFile file = disk.Open(Segment, FileAccessMode.ReadWrite);
+        writer.AppendEntry(0, term: 1, index: 1, "synced"u8);
+        writer.Sync();
+        long synced = (TornTail.FindDataEnd(file, 0) + Frame.Alignment - 1) / Frame.Alignment * Frame.Alignment;
+        writer.AppendEntry(0, term: 1, index: 2, "short"u8);
+        writer.AppendEntry(0, term: 1, index: 3, [.. Enumerable.Repeat((byte)7, 200)]);
+        writer.Flush();
+        file.SetLength(synced + kept);
+    }
+}
