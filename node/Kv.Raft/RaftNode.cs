@@ -214,6 +214,9 @@ public sealed class RaftNode
     /// </summary>
     public void ReportRefused(NodeId id) => _roles.OnRefused(id);
 
+    /// <summary>Reports the state of this node's disk, which holds until the next report.</summary>
+    public void ReportDisk(DiskState state) => _state.Disk = state;
+
     /// <summary>Reports the result of sending a <see cref="MessageType.Snapshot"/>.</summary>
     public void ReportSnapshot(NodeId id, bool isSuccess)
     {

@@ -22,6 +22,7 @@ public sealed class Replica
     private readonly PendingRequests _pending;
     private readonly PendingReads _reads;
     private readonly SnapshotTransferTracker _sends;
+    private readonly DiskMonitor _disk;
     private ulong _applied;
     private ulong _compactTo;
     private HardState? _unwrittenState;
@@ -43,6 +44,7 @@ public sealed class Replica
         _pending = new PendingRequests(raft, store.Forwarded, _reasons, options.RequestTicksMax, options.ElectionTicks);
         _reads = new PendingReads(ids, options.RequestTicksMax, options.ReadRetryTicks);
         _sends = new SnapshotTransferTracker((long)(options.SnapshotKept / options.TickInterval));
+        _disk = new DiskMonitor(options);
     }
 
     /// <summary>The part of this member's state that any thread may read.</summary>
@@ -59,6 +61,12 @@ public sealed class Replica
     /// <summary>Called on the Raft thread with the last index dropped from memory. A member that lacks that entry needs
     /// a snapshot.</summary>
     public Action<ulong>? Compacted { get; init; }
+
+    /// <summary>Called on the Raft thread when a disk stalls.</summary>
+    public Action<DiskStall>? DiskStalled { get; init; }
+
+    /// <summary>Called on the Raft thread when a stall has ended, with the last that was seen of it.</summary>
+    public Action<DiskStall>? DiskRecovered { get; init; }
 
     private bool IsLogFull => _raft.LogBytes > _options.LogBytesMax;
 
@@ -204,6 +212,7 @@ public sealed class Replica
 
     private void OnTick()
     {
+        CheckDisk();
         _raft.Tick();
         _ticks++;
         _store.Tick(_ticks * _options.TickInterval);
@@ -212,6 +221,17 @@ public sealed class Replica
         _reads.OnTick(_raft);
         if (_sends.Expire(_ticks))
             Compact();
+    }
+
+    private void CheckDisk()
+    {
+        DiskStall? before = _disk.Stall;
+        _raft.ReportDisk(_disk.Tick());
+        View.Stall = _disk.Stall;
+        if (before is null && _disk.Stall is { } stall)
+            DiskStalled?.Invoke(stall);
+        else if (before is not null && _disk.Stall is null)
+            DiskRecovered?.Invoke(before);
     }
 
     // Advances only Raft's clock. Request timeouts are not affected.

@@ -1,3 +1,4 @@
+using Kv.Simulation.Tests.Checks;
 using Kv.Simulation.Tests.Clients;
 using Kv.Simulation.Tests.Faults;
 using Kv.Simulation.Tests.Hosts;
@@ -35,7 +36,7 @@ internal sealed class Simulation : IDisposable
     private Simulation(int seed)
     {
         _world = new SimulatedWorld(seed);
-        _plan = SimulationPlan.Draw(_world.Random);
+        _plan = SimulationPlan.Draw(_world.Random).WithHungDisks(seed);
         HostOptions hosts = _plan.Hosts with
         {
             RefusesWhenEnded = seed % RefusingEvery == RefusingEvery - 1,
@@ -116,6 +117,8 @@ internal sealed class Simulation : IDisposable
 
     private SimulationReport Run()
     {
+        if (_plan.HangsLeader)
+            new HungDiskTrial(_world, _cluster).Run(_world.Pick(Enum.GetValues<HostFiles>()), TimeSpan.MaxValue);
         _world.RunFor(_plan.Duration);
         _faults.Stop();
         _stops.ForEach(static stop => stop());

@@ -40,6 +40,9 @@ internal sealed record SimulationPlan
     /// <summary>Whether two membership changes are requested at once.</summary>
     public bool ChangesTwoAtOnce { get; init; }
 
+    /// <summary>Whether the run starts with a <see cref="Checks.HungDiskTrial"/>.</summary>
+    public bool HangsLeader { get; init; }
+
     public required bool HasLeases { get; init; }
 
     public required bool Compacts { get; init; }
@@ -71,6 +74,23 @@ internal sealed record SimulationPlan
             _ => plan,
         };
     }
+
+    /// <summary>Adds hung disks to two seeds in thirteen: one has them as its only fault, and one among its others.
+    /// The choice draws no random number, so the runs of the other seeds do not depend on it.</summary>
+    public SimulationPlan WithHungDisks(int seed) => (seed % 13) switch
+    {
+        2 => this with
+        {
+            HangsLeader = true,
+            FaultKinds = [],
+            ChangesMembers = false,
+            HasLeases = true,
+            LinkDelay = NearDelay,
+            Duration = TimeSpan.FromSeconds(2),
+        },
+        3 => this with { FaultKinds = [.. FaultKinds, FaultKind.HungDisk] },
+        _ => this,
+    };
 
     // Frequent power failures, mostly during slow writes.
     private SimulationPlan AsTrialOfDisks() => this with

@@ -14,6 +14,8 @@ internal sealed class WriteQueue
 
     public bool IsEmpty => _writes.Count == 0;
 
+    public int Count => _writes.Count;
+
     public ulong Add(ulong lastIndex, ulong term, NodeId vote)
     {
         _lastNumber++;

@@ -46,6 +46,9 @@ internal sealed class Progress(NodeId id, Inflights inflights)
     public bool IsFollowing =>
         State == ProgressState.Replicate || (State == ProgressState.Probe && IsActive && Match > 0);
 
+    /// <summary>Whether the member's last heartbeat response reported a slow or stalled disk.</summary>
+    public bool HasSlowDisk { get; set; }
+
     /// <summary>Whether to send an append even if there are no new entries.</summary>
     public bool IsProbeDue { get; set; }
 

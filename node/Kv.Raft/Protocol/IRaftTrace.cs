@@ -26,4 +26,5 @@ public enum RaftDecision
     IgnoredVoteRequest,
     AlreadyVoted,
     CandidateLogIsBehind,
+    DiskStalled,
 }

@@ -49,6 +49,8 @@ public sealed class Message
 
     public Snapshot? Snapshot { get; init; }
 
+    /// <summary>Whether the request was refused. In a heartbeat response, it says that the sender's disk is slow; etcd
+    /// neither sets nor reads it there.</summary>
     public bool Reject { get; init; }
 
     /// <summary>In an append rejection: the last index at which the follower's log may match the leader's.</summary>

@@ -4,11 +4,14 @@ namespace Kv.Raft;
 /// responses say nothing about the log, so they are sent immediately.</summary>
 internal sealed class Follower(RaftState state)
 {
+    // Each append queues a write, even if it is empty. A stalled node drops further appends, and the leader resends.
+    private const int StalledWritesMax = 1024;
+
     private RaftLog Log => state.Log;
 
     public void OnAppend(Message message)
     {
-        if (!IsWellFormed(message))
+        if (!IsWellFormed(message) || (state.Disk == DiskState.Stalled && state.Writes.Count >= StalledWritesMax))
             return;
 
         ReadOnlySpan<Entry> entries = message.Entries.Span;
@@ -61,6 +64,7 @@ internal sealed class Follower(RaftState state)
             From = state.Id,
             Term = state.Term,
             Context = message.Context,
+            Reject = state.Disk != DiskState.Healthy,
         });
     }
 

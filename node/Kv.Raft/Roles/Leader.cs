@@ -99,6 +99,7 @@ internal sealed class Leader
 
         // The follower is alive, so unanswered appends were lost or delayed. Retry.
         follower.IsActive = true;
+        follower.HasSlowDisk = message.Reject;
         follower.Resume();
         if (follower.Match < Log.LastIndex || follower.State == ProgressState.Probe)
             follower.IsProbeDue = true;

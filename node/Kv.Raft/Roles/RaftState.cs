@@ -38,6 +38,8 @@ internal sealed class RaftState
 
     public RaftRole Role { get; set; }
 
+    public DiskState Disk { get; set; }
+
     public WriteQueue Writes { get; } = new();
 
     public RaftLog Log { get; }

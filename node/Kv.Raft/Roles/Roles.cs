@@ -10,11 +10,16 @@ internal sealed class Roles
     // A leader counts as silent after this many heartbeat intervals, which tolerates one late heartbeat.
     private const int SilentHeartbeats = 2;
 
+    // A stalled node waits this many more election timeouts, which gives the others two attempts. It must campaign in
+    // the end, because its log may be the only one that can win.
+    private const int StalledTimeouts = 4;
+
     private readonly RaftState _state;
     private readonly Election _election;
     private readonly Follower _follower;
     private readonly Leader _leader;
     private readonly Forwarder _forwarder;
+    private readonly StallHandover _handover;
 
     private int _electionElapsed;
     private int _heartbeatElapsed;
@@ -31,6 +36,7 @@ internal sealed class Roles
         _follower = new Follower(state);
         _leader = leader;
         _forwarder = forwarder;
+        _handover = new StallHandover(state, leader);
         BecomeFollower(Term, NodeId.None);
     }
 
@@ -42,6 +48,13 @@ internal sealed class Roles
 
     private IRaftTrace? Trace => _state.Options.Trace;
 
+    private int DiskDelayTicks => _state.Disk switch
+    {
+        DiskState.Stalled => StalledTimeouts * _state.Options.ElectionTicks,
+        DiskState.Slow => _state.Options.ElectionTicks,
+        _ => 0,
+    };
+
     public void Tick()
     {
         _electionElapsed++;
@@ -51,7 +64,7 @@ internal sealed class Roles
         {
             TickLeader();
         }
-        else if (_electionElapsed >= _electionTimeout && CanCampaign())
+        else if (_electionElapsed >= _electionTimeout + DiskDelayTicks && CanCampaign())
         {
             _electionElapsed = 0;
             DrawElectionTimeout();
@@ -108,7 +121,7 @@ internal sealed class Roles
         // The election timer keeps running, so if the pre-vote fails, this node still campaigns at the usual time.
         _ended = id;
         Trace?.OnDecided(RaftDecision.LeaderRefusesConnections, id);
-        if (CanCampaign() && !_state.Log.HasUnappliedConfChange())
+        if (CanCampaign() && _state.Disk == DiskState.Healthy && !_state.Log.HasUnappliedConfChange())
             BecomePreCandidate();
     }
 
@@ -223,7 +236,7 @@ internal sealed class Roles
                 break;
             case MessageType.TimeoutNow when Role == RaftRole.Follower && CanCampaign():
                 // The leader requested this election, so skip the pre-vote.
-                if (!_state.Log.HasUnappliedConfChange())
+                if (_state.Disk != DiskState.Stalled && !_state.Log.HasUnappliedConfChange())
                     BecomeCandidate(isTransfer: true);
                 break;
             case MessageType.ReadIndexResponse when ReadContext.TryGetNumber(message, out ulong? context):
@@ -311,6 +324,13 @@ internal sealed class Roles
             }
         }
 
+        NodeId successor = _handover.Tick();
+        if (successor != NodeId.None)
+        {
+            Trace?.OnDecided(RaftDecision.DiskStalled, successor);
+            BeginTransfer(successor);
+        }
+
         _heartbeatElapsed++;
         if (_heartbeatElapsed >= _state.Options.HeartbeatTicks)
         {
@@ -384,6 +404,7 @@ internal sealed class Roles
         _heartbeatElapsed = 0;
         DrawElectionTimeout();
         _leader.Reset();
+        _handover.Reset();
         _state.Tracker.Reset(_state.Log.LastIndex);
     }
 

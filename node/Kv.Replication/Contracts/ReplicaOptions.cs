@@ -13,6 +13,9 @@ public sealed record ReplicaOptions(
     /// <summary>As in <see cref="Raft.RaftOptions.ElectionTicks"/>.</summary>
     public int ElectionTicks { get; init; } = 10;
 
+    /// <summary>The calls in progress on the member's disks. Without it, a stalled disk is not noticed.</summary>
+    public Storage.DiskActivity? Disk { get; init; }
+
     /// <summary>The maximum total size of the catch-up entries. If entries are large, fewer are kept.</summary>
     public long CatchUpBytesMax { get; init; } = 256 * 1024 * 1024;
 

@@ -21,6 +21,7 @@ public sealed class ReplicaView
     private long _leaderChanges;
     private volatile bool _readsLocally;
     private volatile bool _isRemoved;
+    private volatile DiskStall? _stall;
 
     /// <summary>The term and leader, read atomically. etcd's Status reads them separately, so it can appear to show two
     /// leaders for one term.</summary>
@@ -55,6 +56,13 @@ public sealed class ReplicaView
 
     /// <summary>Whether this member has been removed from the cluster and must stop.</summary>
     public bool IsRemoved => _isRemoved;
+
+    /// <summary>Null unless one of this member's disks is stalled.</summary>
+    public DiskStall? Stall
+    {
+        get => _stall;
+        internal set => _stall = value;
+    }
 
     internal static bool IsLoneVoter(RaftNode raft) =>
         raft.Conf is { IsJoint: false, Voters: [var voter] } && voter == raft.Id;

@@ -30,6 +30,8 @@ internal sealed class OpenedMember : IDisposable
 
     public StoreParts Store { get; }
 
+    public DiskActivity? Disk { get; private init; }
+
     public ulong MemberId => Log.Contents.Metadata.NodeId;
 
     public ulong ClusterId => Log.Contents.Metadata.ClusterId;
@@ -71,7 +73,8 @@ internal sealed class OpenedMember : IDisposable
             Logging.Log.RepairedLog(observation.Log, torn.Place.ToString(), torn.Place.Offset);
         if (found is not null && configuration.Bootstrap.ForcesNewCluster)
             opened = ForceAlone(opened, backend, configuration, observation);
-        return new OpenedMember(files, lanes, opened, OpenStore(configuration, backend, tokens, lanes, observation));
+        StoreParts store = OpenStore(configuration, backend, tokens, lanes, observation);
+        return new OpenedMember(files, lanes, opened, store) { Disk = disk.Activity };
     }
 
     public void Dispose() => Store.Backend.Dispose();

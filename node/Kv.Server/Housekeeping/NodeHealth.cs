@@ -29,6 +29,8 @@ internal sealed class NodeHealth(
     public IReadOnlyList<string> Alarms =>
         [.. store.Alarms.Raised(AlarmType.None).Select(alarm => alarm.Alarm.ToString().ToUpperInvariant())];
 
+    public string? DiskStall => view.Stall?.ToString();
+
     public NodeVersions Versions => new(
         version,
         store.Members.Version.Length > 0 ? store.Members.Version : Undecided,

@@ -16,7 +16,10 @@ namespace Kv.Server.Http;
 /// linearizable_read            x      the cluster cannot confirm a read
 /// data_corruption              x      a CORRUPT alarm is raised
 /// non_learner                  x      this member is a learner
-/// </code></summary>
+/// disk                         x      this member's disk is stalled, and another member leads
+/// </code>
+/// All three name a stalled disk, even if they succeed. A restart does not help a disk, and a stalled member that still
+/// leads is the best that clients can get.</summary>
 public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILogger log)
 {
     private const string Live = "livez";
@@ -25,9 +28,12 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
     private const string LinearizableRead = "linearizable_read";
     private const string DataCorruption = "data_corruption";
     private const string NonLearner = "non_learner";
+    private const string Disk = "disk";
 
     private static readonly string[] LiveChecks = [SerializableRead];
     private static readonly string[] ReadyChecks = [DataCorruption, SerializableRead, LinearizableRead, NonLearner];
+
+    private bool IsLedByAnother => node.HasLeader && node.Raft is var raft && raft.Leader != raft.Id;
 
     /// <summary>Returns null if the path is not a health endpoint.</summary>
     public async ValueTask<PlainResponse?> TryAnswerAsync(PlainRequest request, CancellationToken cancelled) =>
@@ -50,8 +56,12 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
 
         string[] excluded = [.. request.Query("exclude").OfType<string>()];
         bool isSerializable = request.Query("serializable") is ["true", ..];
-        string reason = await FindReasonAsync(excluded, isSerializable, cancelled);
-        bool isHealthy = reason.Length == 0;
+        string? stall = node.DiskStall;
+        bool isDiskFailing = stall is not null && !isSerializable && IsLedByAnother && !excluded.Contains(Disk);
+        string reason = isDiskFailing ? "" : await FindReasonAsync(excluded, isSerializable, cancelled);
+        bool isHealthy = reason.Length == 0 && !isDiskFailing;
+        if (stall is not null)
+            reason += $"{(reason.Length > 0 ? "; " : "")}DISK STALLED: {stall}";
         (isHealthy ? metrics.Healthy : metrics.Unhealthy).Increment();
         string word = isHealthy ? "true" : "false";
         string text = JsonEncodedText.Encode(reason, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).ToString();
@@ -83,6 +93,11 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
 
         string[] excluded = checks.Length == 1 ? [] : [.. request.Query("exclude").OfType<string>()];
         var lines = new StringBuilder();
+        string? stall = excluded.Contains(Disk) ? null : node.DiskStall;
+        if (stall is not null && ReferenceEquals(checks, ReadyChecks) && IsLedByAnother)
+            return RefuseForDisk(request, stall);
+
+        string warning = stall is null ? "" : $"[!]{Disk} stalled: {stall}\n";
         bool areAllGood = true;
         foreach (string check in checks.Except(excluded))
         {
@@ -92,6 +107,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
             lines.Append(error is null ? $"[+]{check} ok\n" : $"[-]{check} failed: {error}\n");
         }
 
+        lines.Append(warning);
         if (!areAllGood)
         {
             Log.HealthFailed(log, request.Path, 503, lines.ToString());
@@ -99,8 +115,16 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
         }
 
         bool isVerbose = request.Query("verbose").Count > 0;
-        return PlainResponse.Of(200, PlainResponse.Text, $"{(isVerbose ? lines : "")}ok\n")
+        return PlainResponse.Of(200, PlainResponse.Text, $"{(isVerbose ? lines : warning)}ok\n")
             .With("X-Content-Type-Options", "nosniff");
+    }
+
+    // The other checks are skipped, because a linearizable read would wait for the disk until the probe times out.
+    private PlainResponse RefuseForDisk(PlainRequest request, string stall)
+    {
+        string line = $"[-]{Disk} failed: {stall}\n";
+        Log.HealthFailed(log, request.Path, 503, line);
+        return PlainResponse.Refuse(503, line);
     }
 
     /// <summary>Runs one check and returns its error, or null if it passes.</summary>

@@ -12,6 +12,9 @@ public interface INodeHealth
     /// <summary>The alarms that are raised on any member: <c>NOSPACE</c>, <c>CORRUPT</c>.</summary>
     IReadOnlyList<string> Alarms { get; }
 
+    /// <summary>Describes the call that this member's disk does not complete; null if there is none.</summary>
+    string? DiskStall => null;
+
     NodeVersions Versions { get; }
 
     RaftSummary Raft { get; }

@@ -28,6 +28,7 @@ internal sealed partial class RaftDebugLog(ILogger log) : IRaftTrace
             RaftDecision.IgnoredVoteRequest => "ignoring the vote request: the leader is still active",
             RaftDecision.AlreadyVoted => "rejecting the candidate: this member has a vote or a leader in this term",
             RaftDecision.CandidateLogIsBehind => "rejecting the candidate: its log is behind this member's",
+            RaftDecision.DiskStalled => "transferring leadership: this member's disk is stalled",
             _ => throw new UnreachableException($"Unexpected decision {decision}."),
         };
         Decided(reason, peer);

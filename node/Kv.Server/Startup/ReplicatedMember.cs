@@ -61,12 +61,14 @@ internal sealed class ReplicatedMember : IDisposable
         var ids = new RequestIds(member.MemberId, TimeProvider.System.GetUtcNow());
         var timed = new HeartbeatMonitor(
             network, timing.Heartbeat, observation.Metrics.Server.Role, TimeProvider.System, observation.Log);
-        ReplicaOptions options = MemoryLimits.Fit(ToReplica(configuration), memory);
+        ReplicaOptions options = MemoryLimits.Fit(ToReplica(configuration), memory) with { Disk = member.Disk };
         var replica = new Replica(raft, timed, _logLane, applier, ids, options)
         {
             Removed = onRemoved,
             Contradicted = new ContradictionReporter(observation, TimeProvider.System).OnFound,
             Compacted = index => Log.CompactedRaftLogs(observation.Log, index),
+            DiskStalled = stall => DiskLog.Stalled(observation.Log, stall.Operation, stall.Path, stall.Blocked),
+            DiskRecovered = stall => DiskLog.Recovered(observation.Log, stall.Operation, stall.Path, stall.Blocked),
         };
         View = replica.View;
         _loop = new ReplicaLoop(replica, Inbox, TimeProvider.System, timing.Heartbeat, onFault);

@@ -9,6 +9,8 @@ namespace Kv.Simulation.Tests.Clients;
 /// </summary>
 internal sealed class ConvergenceCheck(SimulatedWorld world, Cluster cluster, MembershipClient membership)
 {
+    private const int CommitRoundsMax = 20;
+
     // An odd interval, so that polling never aligns with the members' ticks.
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(173.205);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
@@ -27,11 +29,11 @@ internal sealed class ConvergenceCheck(SimulatedWorld world, Cluster cluster, Me
     /// whole page file.</summary>
     public void RequireEqual()
     {
-        Require(AreIdle, "finish compacting");
-        foreach (MemberProcess process in cluster.Running)
-            process.Do(() => process.Member.Store.Backend.ForceCommit());
-        Require(AreIdle, "commit");
-        Require(AreAlike, "stay alike");
+        for (int round = 1; !TryCommitAll(); round++)
+        {
+            if (round == CommitRoundsMax)
+                throw new SimulationFailedException("the healed members do not stop applying entries");
+        }
 
         string[] found = [.. cluster.Running.Select(Describe)];
         if (found.Distinct().Skip(1).Any())
@@ -39,6 +41,19 @@ internal sealed class ConvergenceCheck(SimulatedWorld world, Cluster cluster, Me
             throw new SimulationFailedException("members at one index differ:\n  " + string.Join(
                 "\n  ", cluster.Running.Zip(found, static (process, what) => $"member {process.Host.Id}: {what}")));
         }
+    }
+
+    // A lease can expire, or a leader be elected, at any time. If that adds an entry after the commits, only some of
+    // the page files have it yet, so the commits must be repeated.
+    private bool TryCommitAll()
+    {
+        Require(AreIdle, "finish compacting");
+        ulong committed = cluster.Running.Min(static process => process.Member.Store.Backend.ConsistentIndex);
+        foreach (MemberProcess process in cluster.Running)
+            process.Do(() => process.Member.Store.Backend.ForceCommit());
+        Require(AreIdle, "commit");
+        Require(AreAlike, "stay alike");
+        return committed == cluster.Rules.LastApplied;
     }
 
     private void Require(Func<bool> isSo, string what)

@@ -146,7 +146,17 @@ internal sealed class FaultInjector
             case FaultKind.PartingAtChange:
                 _partsAtChange = true;
                 break;
+            case FaultKind.HungDisk:
+                Hang(hosts.FirstOrDefault(IsLeading) is { } leading && _world.Chance(0.5) ? leading : host);
+                break;
         }
+    }
+
+    private void Hang(Host host)
+    {
+        HostFiles files = _world.Pick(Enum.GetValues<HostFiles>());
+        host.Delay(files, TimeSpan.MaxValue);
+        _world.After(_world.Between(ShortLeast, 2 * LongMost), () => host.Delay(files, TimeSpan.Zero));
     }
 
     // The leader's side would be a majority if two members were removed at once. The other side is a majority of the

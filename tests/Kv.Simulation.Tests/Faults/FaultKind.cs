@@ -61,4 +61,7 @@ internal enum FaultKind
     /// <summary>A few appends into a membership change, the leader is partitioned together with a minority. It may know
     /// that the change is committed while the majority does not.</summary>
     PartingAtChange,
+
+    /// <summary>The WAL, the page file or both complete no sync for a while, often on the leader.</summary>
+    HungDisk,
 }

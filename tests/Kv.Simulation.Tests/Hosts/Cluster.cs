@@ -56,6 +56,7 @@ internal sealed class Cluster : IDisposable
             host.Disk.FailNextSync = false;
             host.CrashesAtCheckpoint = false;
             host.SyncPace.Factor = 1;
+            host.Delay(HostFiles.All, TimeSpan.Zero);
             host.Clock.Rate = 1;
             host.Process?.Resume();
         }

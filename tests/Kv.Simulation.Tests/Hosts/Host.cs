@@ -54,6 +54,12 @@ internal sealed class Host
 
     public RandomLatency SyncPace { get; }
 
+    /// <summary>Extra time for each sync of the WAL.</summary>
+    public TimeSpan LogDelay { get; private set; }
+
+    /// <summary>Extra time for each commit of the page file.</summary>
+    public TimeSpan PageDelay { get; private set; }
+
     public INetwork Network { get; }
 
     /// <summary>The running process, or null.</summary>
@@ -85,6 +91,16 @@ internal sealed class Host
         {
             OnDiskFailed(fault);
         }
+    }
+
+    /// <summary>Delays the syncs of some files. <see cref="TimeSpan.MaxValue"/> makes them hang, until the next call.
+    /// </summary>
+    public void Delay(HostFiles files, TimeSpan delay)
+    {
+        if (files != HostFiles.Pages)
+            LogDelay = delay;
+        if (files != HostFiles.Log)
+            PageDelay = delay;
     }
 
     /// <summary>Simulates a power failure. Unsynced data may be lost.</summary>
@@ -150,7 +166,7 @@ internal sealed class Host
         if (Process is not { } process || process.Member.Store.Members.IsRemoved(message.From.Value))
             return;
         process.Note(TraceKind.Received, (long)message.Type, (long)message.Index, message.From);
-        process.Post(ReplicaEvent.Received(message));
+        process.PostFromPeer(ReplicaEvent.Received(message));
     }
 
     /// <summary>Delivers a snapshot from the leader, renaming the page file once it is complete. Returns false if the
@@ -195,6 +211,14 @@ internal sealed class Host
         if (Options.RefusesWhenEnded)
             _network.RefuseFor(this);
     }
+}
+
+/// <summary>The files that a fault affects. The WAL may have a disk of its own.</summary>
+internal enum HostFiles
+{
+    All,
+    Log,
+    Pages,
 }
 
 /// <summary>Describes the member that a host runs.</summary>

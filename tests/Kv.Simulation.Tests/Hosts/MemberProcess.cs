@@ -1,5 +1,6 @@
 using Kv.Replication;
 using Kv.Simulation.Tests.World;
+using Kv.Storage;
 using Kv.Testing;
 using Kv.Testing.Members;
 
@@ -83,6 +84,10 @@ internal sealed class MemberProcess : Process
     /// <summary>Posts an external event to the replica.</summary>
     public void Post(ReplicaEvent happened) => Do(() => Member.Inbox.Post(happened));
 
+    /// <summary>Posts a peer's message, or a report about a peer. As in a real node, these have a limit of their own,
+    /// so they never take the room of clients' requests, and are dropped beyond it.</summary>
+    public void PostFromPeer(ReplicaEvent happened) => Do(() => Member.Inbox.TryPostMessage(happened));
+
     protected override void Run(Action work)
     {
         try
@@ -113,19 +118,22 @@ internal sealed class MemberProcess : Process
     private MemberPlan Plan()
     {
         HostOptions options = _host.Options;
+        var disk = new DiskActivity();
+        var log = new SimulatedDevice(this, _host.SyncPace, disk.Track(Host.Files.Log), () => _host.LogDelay);
+        var pages = new SimulatedDevice(this, _host.SyncPace, disk.Track(Host.Files.PageFile), () => _host.PageDelay);
         return new MemberPlan(_host.Id, _host.Founders)
         {
             Files = Host.Files,
             Network = _host.Network,
             Lanes = new MemberLanes(
-                Lane(_step),
-                Lane(_host.SyncPace),
-                Lane(_step),
-                Lane(_step),
-                (writer, inbox) => new SimulatedLog(this, writer, inbox, _host.SyncPace)),
+                Lane(AfterStep),
+                Lane(pages.Sync),
+                Lane(AfterStep),
+                Lane(AfterStep),
+                (writer, inbox) => new SimulatedLog(this, writer, inbox, log)),
             Log = options.Log,
             Checkpoints = options.Checkpoints,
-            Replica = options.Replica,
+            Replica = options.Replica with { Disk = disk },
             Random = new Random(World.Random.Next()),
             Raft = options.Raft,
             Time = _host.Clock,
@@ -134,9 +142,11 @@ internal sealed class MemberProcess : Process
         };
     }
 
-    private SimulatedLane Lane(RandomLatency pace)
+    private void AfterStep(Action work) => After(_step.Draw(), work);
+
+    private SimulatedLane Lane(Action<Action> schedule)
     {
-        var lane = new SimulatedLane(this, pace);
+        var lane = new SimulatedLane(schedule);
         _lanes.Add(lane);
         return lane;
     }

@@ -7,7 +7,7 @@ namespace Kv.Simulation.Tests.Hosts;
 /// <summary>Simulates <see cref="LogLane"/>. It writes a batch, then syncs and reports it after a delay. A crash in
 /// between leaves the batch written but unsynced.</summary>
 internal sealed class SimulatedLog(
-    MemberProcess process, RaftBatchWriter writer, Inbox inbox, RandomLatency sync) : ILog
+    MemberProcess process, RaftBatchWriter writer, Inbox inbox, SimulatedDevice device) : ILog
 {
     private const double EarlyWriteChance = 0.5;
 
@@ -51,7 +51,10 @@ internal sealed class SimulatedLog(
         // Large writes reach the file before the sync. Sometimes make small writes do so too.
         if (process.HasChance(EarlyWriteChance))
             writer.Log.Flush();
-        process.After(mustSync ? sync.Draw() : process.Step(), Finish);
+        if (mustSync)
+            device.Sync(Finish);
+        else
+            process.After(process.Step(), Finish);
     }
 
     private void Finish()

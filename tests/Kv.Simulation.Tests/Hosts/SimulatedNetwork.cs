@@ -48,7 +48,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
         foreach (Host other in _hosts.Values)
         {
             if (!this[other.Id, ended.Id].IsCut && !this[ended.Id, other.Id].IsCut)
-                other.Process?.Post(ReplicaEvent.Refused(new NodeId(ended.Id)));
+                other.Process?.PostFromPeer(ReplicaEvent.Refused(new NodeId(ended.Id)));
         }
 
         RefuseFor(ended);
@@ -146,7 +146,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
     private void ReportSnapshot(Message message, bool isSuccess) =>
         _hosts[message.From.Value].Process?.Post(ReplicaEvent.SnapshotSent(message.To, isSuccess));
 
-    private void Report(ulong to, in ReplicaEvent happened) => _hosts[to].Process?.Post(happened);
+    private void Report(ulong to, in ReplicaEvent happened) => _hosts[to].Process?.PostFromPeer(happened);
 
     private sealed class Port(SimulatedNetwork network, ulong self) : INetwork
     {

@@ -3,7 +3,8 @@ using Kv.Storage;
 namespace Kv.Simulation.Tests.World;
 
 /// <summary>A simulated lane. It runs posted work in order, with a short delay before each item.</summary>
-internal sealed class SimulatedLane(Process process, RandomLatency pace) : ILane
+/// <param name="schedule">Runs its argument after that delay.</param>
+internal sealed class SimulatedLane(Action<Action> schedule) : ILane
 {
     private readonly Queue<Action> _waiting = new();
     private bool _isBusy;
@@ -16,7 +17,7 @@ internal sealed class SimulatedLane(Process process, RandomLatency pace) : ILane
         if (_isBusy)
             return;
         _isBusy = true;
-        process.After(pace.Draw(), Work);
+        schedule(Work);
     }
 
     private void Work()
@@ -24,6 +25,6 @@ internal sealed class SimulatedLane(Process process, RandomLatency pace) : ILane
         _waiting.Dequeue()();
         _isBusy = _waiting.Count > 0;
         if (_isBusy)
-            process.After(pace.Draw(), Work);
+            schedule(Work);
     }
 }
