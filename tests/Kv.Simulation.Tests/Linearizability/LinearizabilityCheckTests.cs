@@ -235,6 +235,30 @@ public sealed class LinearizabilityCheckTests
     }
 
     [Fact]
+    public void A_revocation_that_reports_a_later_revision_than_its_own_is_a_violation()
+    {
+        Answered(Request.Put("a", "1", lease: 5), 10, 20, Answer.OfPut(2));
+        Unanswered(Request.EndLease(5), 30);
+        Put("b", "1", 30, 40, revision: 4);
+        Check();
+
+        _history.EndLease(5, revision: 4, 40);
+        Check("at revision 3");
+    }
+
+    [Theory]
+    [InlineData(1, "called later")]
+    [InlineData(2, "")]
+    [InlineData(3, "called later")]
+    public void A_bare_header_has_a_revision_that_was_current_during_the_call(long revision, string finding)
+    {
+        Put("a", "1", 10, 20, revision: 2);
+        _history.Acknowledge(client: 2, revision, called: 30, now: 40);
+        Put("a", "2", 50, 60, revision: 3);
+        Check(finding);
+    }
+
+    [Fact]
     public void The_checker_backtracks_from_a_wrong_choice()
     {
         // The delete must be revision 3 and the second put revision 4, although other requests seem to fit at first.

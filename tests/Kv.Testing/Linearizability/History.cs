@@ -53,9 +53,14 @@ public sealed class History
             _observations.TryAdd(revision, new Observation(revision, changes, now));
     }
 
-    /// <summary>Records that a lease's end was acknowledged, so its keys must be deleted by the response's header
-    /// revision. The request stays unanswered in the history, because the header does not show which revision it
-    /// created.</summary>
+    /// <summary>Records a response that shows nothing but its header revision, such as that of a lease grant. The
+    /// revision must have been current at some time during the call.</summary>
+    public void Acknowledge(int client, long revision, long called, long now) =>
+        Return(Call(client, new Request([]), called), new Answer(revision, Succeeded: true, []), now);
+
+    /// <summary>Records that a lease's revocation was acknowledged. If it deleted keys, it created the response's
+    /// header revision. Otherwise the lease had no keys at that revision. The request stays unanswered in the history,
+    /// because the response does not show which of the two happened.</summary>
     public void EndLease(long lease, long revision, long now)
     {
         lock (_gate)

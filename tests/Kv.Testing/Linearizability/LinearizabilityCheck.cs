@@ -26,7 +26,11 @@ public sealed class LinearizabilityCheck
         _influence = Influence.Of(history);
         _model = KeySpaceModel.Empty(history.FirstRevision);
         foreach (Unanswered request in _order.UnansweredWrites)
-            request.PinnedTo = _evidence.PinOf(request.Operation.Request);
+        {
+            request.PinnedTo = request.Operation.Request.Then is [Linearizability.Step.EndLease end]
+                ? history.EndedLeases.FirstOrDefault(ended => ended.Lease == end.Lease)?.By
+                : _evidence.PinOf(request.Operation.Request);
+        }
     }
 
     public static Verdict Run(History history)

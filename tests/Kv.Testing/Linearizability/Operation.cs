@@ -38,5 +38,5 @@ public sealed record ObservedChange(string Key, StoredValue? Value)
 /// <summary>All events of one revision, in order, as received by a watcher of all keys.</summary>
 public sealed record Observation(long Revision, IReadOnlyList<ObservedChange> Changes, long SeenAt);
 
-/// <summary>A lease whose end was acknowledged, and the revision by which it had ended.</summary>
+/// <summary>A lease whose end was acknowledged, and the revision at which it ended.</summary>
 public sealed record EndedLease(long Lease, long By, long SeenAt);
