@@ -87,4 +87,9 @@ public enum KvError
 
     /// <summary>The write timed out while it waited for a leader.</summary>
     TimeoutWithoutLeader,
+    TooManyLeases,
+    TooManyLeaseKeys,
+
+    /// <summary>A compaction removed events of a large revision while they were being sent.</summary>
+    WatchInterrupted,
 }

@@ -128,5 +128,8 @@ public static class KvErrorTable
         (KvError.RangeStreamFilters, Unimplemented, "RangeStream does not support revision filters"),
         (KvError.Malformed, Internal, "grpc: failed to unmarshal the received message"),
         (KvError.AnswerTooLarge, ResourceExhausted, "grpc: trying to send message larger than max"),
+        (KvError.TooManyLeases, ResourceExhausted, "etcdserver: too many leases"),
+        (KvError.TooManyLeaseKeys, ResourceExhausted, "etcdserver: too many keys on the lease"),
+        (KvError.WatchInterrupted, Unavailable, "etcdserver: a compaction interrupted the watch"),
     ];
 }

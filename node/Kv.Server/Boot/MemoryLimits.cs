@@ -28,6 +28,11 @@ internal static class MemoryLimits
     private const int BatchPart = 64;
     private const long BatchBytesMax = 8 << 20;
     private const int WatchPart = 16;
+    private const int StagedEventsPart = 32;
+
+    // A lease takes about 200 bytes, and a watcher about 700. Each kind may fill about a third of the heap.
+    private const int BytesPerLease = 512;
+    private const int BytesPerWatcher = 2048;
 
     // Applied entries stay in memory on an idle member, so they are limited on large machines too.
     private const long AppliedBytesMax = 48 << 20;
@@ -46,6 +51,8 @@ internal static class MemoryLimits
 
     /// <summary>The maximum size of the response to a write.</summary>
     public static long AnswerBytesMax => MemoryBytes / AnswerPart;
+
+    public static long LeasesMax => MemoryBytes / BytesPerLease;
 
     public static CallBudget ToBudget(RequestLimits limits, long memoryBytes) =>
         new(ToLimits(limits, memoryBytes), GrpcErrors.ToStatus(KvError.Overloaded));
@@ -86,5 +93,7 @@ internal static class MemoryLimits
     {
         TotalPendingBytesMax = Math.Min(limits.TotalPendingBytesMax, memoryBytes / WatchPart),
         PublishedBytesMax = Math.Min(limits.PublishedBytesMax, memoryBytes / BatchPart),
+        StagedBytesMax = Math.Min(limits.StagedBytesMax, memoryBytes / StagedEventsPart),
+        WatchersMax = memoryBytes / BytesPerWatcher,
     };
 }

@@ -21,14 +21,14 @@ internal sealed class AuthGrpcService(
 {
     public override async Task<AuthEnableResponse> AuthEnable(AuthEnableRequest request, ServerCallContext context)
     {
-        await LogAsync(new InternalRaftRequest { AuthEnable = request }, context);
-        return new AuthEnableResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthEnable = request };
+        return new AuthEnableResponse { Header = await LogAsync(logged, context) };
     }
 
     public override async Task<AuthDisableResponse> AuthDisable(AuthDisableRequest request, ServerCallContext context)
     {
-        await LogAsync(new InternalRaftRequest { AuthDisable = request }, context);
-        return new AuthDisableResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthDisable = request };
+        return new AuthDisableResponse { Header = await LogAsync(logged, context) };
     }
 
     public override Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
@@ -63,7 +63,6 @@ internal sealed class AuthGrpcService(
         }
         while (checkedAt != auth.Revision);
 
-        response.Header = headers.Now();
         return response;
     }
 
@@ -74,8 +73,8 @@ internal sealed class AuthGrpcService(
         request.Password = "";
         if (request.Options is not { NoPassword: true })
             request.HashedPassword = await logins.Passwords.HashAsync(password, context.CancellationToken);
-        await log.ProposeAsync(new InternalRaftRequest { AuthUserAdd = request }, caller);
-        return new AuthUserAddResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthUserAdd = request };
+        return new AuthUserAddResponse { Header = await LogAsync(logged, caller) };
     }
 
     public override async Task<AuthUserGetResponse> UserGet(AuthUserGetRequest request, ServerCallContext context)
@@ -99,8 +98,8 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthUserDeleteResponse> UserDelete(
         AuthUserDeleteRequest request, ServerCallContext context)
     {
-        await LogAsync(new InternalRaftRequest { AuthUserDelete = request }, context);
-        return new AuthUserDeleteResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthUserDelete = request };
+        return new AuthUserDeleteResponse { Header = await LogAsync(logged, context) };
     }
 
     public override async Task<AuthUserChangePasswordResponse> UserChangePassword(
@@ -114,28 +113,28 @@ internal sealed class AuthGrpcService(
         request.Password = "";
         if (password.Length > 0)
             request.HashedPassword = await logins.Passwords.HashAsync(password, context.CancellationToken);
-        await log.ProposeAsync(new InternalRaftRequest { AuthUserChangePassword = request }, caller);
-        return new AuthUserChangePasswordResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthUserChangePassword = request };
+        return new AuthUserChangePasswordResponse { Header = await LogAsync(logged, caller) };
     }
 
     public override async Task<AuthUserGrantRoleResponse> UserGrantRole(
         AuthUserGrantRoleRequest request, ServerCallContext context)
     {
-        await LogAsync(new InternalRaftRequest { AuthUserGrantRole = request }, context);
-        return new AuthUserGrantRoleResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthUserGrantRole = request };
+        return new AuthUserGrantRoleResponse { Header = await LogAsync(logged, context) };
     }
 
     public override async Task<AuthUserRevokeRoleResponse> UserRevokeRole(
         AuthUserRevokeRoleRequest request, ServerCallContext context)
     {
-        await LogAsync(new InternalRaftRequest { AuthUserRevokeRole = request }, context);
-        return new AuthUserRevokeRoleResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthUserRevokeRole = request };
+        return new AuthUserRevokeRoleResponse { Header = await LogAsync(logged, context) };
     }
 
     public override async Task<AuthRoleAddResponse> RoleAdd(AuthRoleAddRequest request, ServerCallContext context)
     {
-        await LogAsync(new InternalRaftRequest { AuthRoleAdd = request }, context);
-        return new AuthRoleAddResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthRoleAdd = request };
+        return new AuthRoleAddResponse { Header = await LogAsync(logged, context) };
     }
 
     public override async Task<AuthRoleGetResponse> RoleGet(AuthRoleGetRequest request, ServerCallContext context)
@@ -166,22 +165,22 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthRoleDeleteResponse> RoleDelete(
         AuthRoleDeleteRequest request, ServerCallContext context)
     {
-        await LogAsync(new InternalRaftRequest { AuthRoleDelete = request }, context);
-        return new AuthRoleDeleteResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthRoleDelete = request };
+        return new AuthRoleDeleteResponse { Header = await LogAsync(logged, context) };
     }
 
     public override async Task<AuthRoleGrantPermissionResponse> RoleGrantPermission(
         AuthRoleGrantPermissionRequest request, ServerCallContext context)
     {
-        await LogAsync(new InternalRaftRequest { AuthRoleGrantPermission = request }, context);
-        return new AuthRoleGrantPermissionResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthRoleGrantPermission = request };
+        return new AuthRoleGrantPermissionResponse { Header = await LogAsync(logged, context) };
     }
 
     public override async Task<AuthRoleRevokePermissionResponse> RoleRevokePermission(
         AuthRoleRevokePermissionRequest request, ServerCallContext context)
     {
-        await LogAsync(new InternalRaftRequest { AuthRoleRevokePermission = request }, context);
-        return new AuthRoleRevokePermissionResponse { Header = headers.Now() };
+        var logged = new InternalRaftRequest { AuthRoleRevokePermission = request };
+        return new AuthRoleRevokePermissionResponse { Header = await LogAsync(logged, context) };
     }
 
     // The root role has no stored permissions: it may do everything.
@@ -204,13 +203,19 @@ internal sealed class AuthGrpcService(
     private async Task<AuthenticateResponse> IssueAsync(string name, ulong checkedAt)
     {
         if (logins.Tokens.Sign(name, checkedAt) is { } signed)
-            return new AuthenticateResponse { Token = signed };
+            return new AuthenticateResponse { Header = headers.Now(), Token = signed };
         var proposed = new InternalAuthenticateRequest { Name = name, SimpleToken = SimpleTokens.NewPrefix() };
-        return await log.ProposeAsync<AuthenticateResponse>(new InternalRaftRequest { Authenticate = proposed });
+        (AuthenticateResponse response, long revision) =
+            await log.ProposeAsync<AuthenticateResponse>(new InternalRaftRequest { Authenticate = proposed });
+        response.Header = headers.At(revision);
+        return response;
     }
 
-    private async Task LogAsync(InternalRaftRequest request, ServerCallContext context) =>
-        await log.ProposeAsync(request, await RequireRootAsync(context));
+    private async Task<ResponseHeader> LogAsync(InternalRaftRequest request, ServerCallContext context) =>
+        await LogAsync(request, await RequireRootAsync(context));
+
+    private async Task<ResponseHeader> LogAsync(InternalRaftRequest request, Caller caller) =>
+        headers.At((await log.ProposeAsync(request, caller)).Revision);
 
     // Rejects non-root callers before they cause any work or log entries. Waits for a read index first, because this
     // member may not have applied a recent role grant yet.

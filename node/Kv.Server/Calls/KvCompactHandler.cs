@@ -28,9 +28,10 @@ internal sealed class KvCompactHandler(
     private async Task<CompactionResponse> AnswerAsync(CompactionRequest request, ServerCallContext context)
     {
         Caller caller = gate.RequireRoot(context);
+        long revision;
         try
         {
-            await log.ProposeAsync(new InternalRaftRequest { Compaction = request }, caller);
+            (_, revision) = await log.ProposeAsync(new InternalRaftRequest { Compaction = request }, caller);
         }
         catch (RpcException refused) when (request.Physical && refused.Status.Equals(AlreadyCompacted))
         {
@@ -42,6 +43,6 @@ internal sealed class KvCompactHandler(
 
         if (request.Physical)
             await upkeep.UntilCompactedAsync(request.Revision);
-        return new CompactionResponse { Header = headers.Now() };
+        return new CompactionResponse { Header = headers.At(revision) };
     }
 }

@@ -81,6 +81,9 @@ internal sealed class KvReadHandler(
         return GrpcErrors.ToStatus(error);
     }
 
+    /// <summary>Waits until this member has applied everything that was committed before the call.</summary>
+    public async ValueTask ConfirmAsync() => await reads.ConfirmAsync();
+
     public ServerServiceDefinition BindRangeStream() =>
         ServerServiceDefinition.CreateBuilder().AddMethod(RangeStreamMethod, StreamAsync).Build();
 

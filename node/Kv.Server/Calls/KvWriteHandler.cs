@@ -21,7 +21,7 @@ internal sealed class KvWriteHandler(
     Proposer proposer,
     Authorizer gate,
     Quota quota,
-    MvccStore store,
+    StoreParts store,
     DeletionGuard deletions,
     KvReadHandler reads,
     int txnOpsMax,
@@ -43,7 +43,7 @@ internal sealed class KvWriteHandler(
         if (error == KvError.None)
             error = unknown;
         if (error == KvError.None)
-            error = quota.Check(QuotaCost.Put(body));
+            error = quota.CheckPut(body);
         return error == KvError.None ? ProposeAsync(entry, _puts, call, reply) : RefuseAsync(error);
     }
 
@@ -59,9 +59,9 @@ internal sealed class KvWriteHandler(
         KvError error = RequestChecks.DeleteRange(body);
         if (error == KvError.None)
             error = unknown;
-        if (error == KvError.None)
-            error = deletions.Check(DeletionCost.DeleteRange(store, body), store.CompactRevision);
-        return error == KvError.None ? ProposeAsync(entry, _deletes, call, reply) : RefuseAsync(error);
+        return error == KvError.None
+            ? AdmitAsync(DeletionCost.DeleteRange(store.Kv, body), entry, _deletes, call, reply)
+            : RefuseAsync(error);
     }
 
     public ValueTask<Status> TxnAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
@@ -77,21 +77,52 @@ internal sealed class KvWriteHandler(
             return RefuseAsync(error);
         if (RequestChecks.IsReadOnly(body.Span))
             return reads.TxnAsync(body, call, reply); // identifies the caller again, after the read index
-        error = unknown == KvError.None ? quota.Check(QuotaCost.Txn(body.Span)) : unknown;
-        if (error == KvError.None)
-            error = deletions.Check(DeletionCost.Txn(store, body.Span), store.CompactRevision);
-        return error == KvError.None ? ProposeAsync(entry, _txns, call, reply) : RefuseAsync(error);
+        error = unknown == KvError.None ? quota.CheckTxn(body.Span) : unknown;
+        return error == KvError.None
+            ? AdmitAsync(DeletionCost.Txn(store.Kv, body.Span), entry, _txns, call, reply)
+            : RefuseAsync(error);
     }
+
+    private ValueTask<Status> AdmitAsync(
+        DeletionCost cost, byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply) =>
+        deletions.IsSmall(cost)
+            ? ProposeAsync(entry, times, call, reply)
+            : AdmitLargeAsync(cost, entry, times, call, reply);
+
+    // Only a caller with permission may reserve memory. This member may not have applied a recent grant yet, so it
+    // catches up before it denies the request.
+    private async ValueTask<Status> AdmitLargeAsync(
+        DeletionCost cost, byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply)
+    {
+        KvError error = CheckPermissions(entry);
+        if (error != KvError.None)
+        {
+            await reads.ConfirmAsync();
+            error = CheckPermissions(entry);
+        }
+
+        if (error == KvError.None)
+            error = deletions.Check(cost);
+        return error == KvError.None
+            ? await ProposeAsync(entry, times, call, reply, mayPark: false)
+            : GrpcErrors.ToStatus(error);
+    }
+
+    private KvError CheckPermissions(byte[] entry) =>
+        LoggedRequest.TryParse(entry, out LoggedRequest request)
+            ? PermissionChecks.Check(store, request)
+            : KvError.Malformed;
 
     [SuppressMessage("Reliability", "CA2012:Use ValueTasks correctly",
         Justification = "The awaiter only signals completion. The resumed handler reads the result from the proposal.")]
-    private ValueTask<Status> ProposeAsync(byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply)
+    private ValueTask<Status> ProposeAsync(
+        byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply, bool mayPark = true)
     {
         Proposal proposal = proposer.Rent();
         RequestTrace? trace = call.Span is null ? null : RequestTrace.Of(call.Span);
         observer.OnProposing();
         ValueTask<KvError> outcome = proposer.Propose(proposal, entry, trace);
-        if (trace is not null || outcome.IsCompleted || call.TryPark(proposal) is not { } resume)
+        if (!mayPark || trace is not null || outcome.IsCompleted || call.TryPark(proposal) is not { } resume)
             return AwaitAsync(outcome, proposal, entry, trace, times, call, reply);
         outcome.GetAwaiter().UnsafeOnCompleted(resume);
         return new ValueTask<Status>(WaitingCalls.Waits);

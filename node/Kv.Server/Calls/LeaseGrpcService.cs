@@ -26,7 +26,7 @@ internal sealed class LeaseGrpcService(
     {
         Caller caller = gate.RequireUser(context);
         GrpcErrors.ThrowIfRefused(LeaseStore.CheckTtl(request.TTL));
-        KvError room = quota.Check(QuotaCost.LeaseGrant);
+        KvError room = quota.CheckGrant();
         if (room != KvError.None)
         {
             if (room == KvError.NoSpace)
@@ -37,17 +37,17 @@ internal sealed class LeaseGrpcService(
         if (request.ID == 0)
             request.ID = NewId();
         request.TTL = book.GrantedTtl(request.TTL);
-        LeaseGrantResponse response =
+        (LeaseGrantResponse response, long revision) =
             await log.ProposeAsync<LeaseGrantResponse>(new InternalRaftRequest { LeaseGrant = request }, caller);
-        response.Header = headers.Now();
+        response.Header = headers.At(revision);
         return response;
     }
 
     public override async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, ServerCallContext context)
     {
         Caller caller = gate.RequireUser(context);
-        await log.ProposeAsync(new InternalRaftRequest { LeaseRevoke = request }, caller);
-        return new LeaseRevokeResponse { Header = headers.Now() };
+        (_, long revision) = await log.ProposeAsync(new InternalRaftRequest { LeaseRevoke = request }, caller);
+        return new LeaseRevokeResponse { Header = headers.At(revision) };
     }
 
     public override async Task LeaseKeepAlive(
@@ -102,12 +102,8 @@ internal sealed class LeaseGrpcService(
 
     private void RequireReadOfAll(long[] ids, Caller caller)
     {
+        KeyCheck check = (key, rangeEnd) => gate.CheckRead(caller, key, rangeEnd);
         foreach (long id in ids)
-        {
-            if (!book.TryGetKeys(id, out byte[][]? keys))
-                continue;
-            foreach (byte[] key in keys)
-                GrpcErrors.ThrowIfRefused(gate.CheckRead(caller, key, default));
-        }
+            GrpcErrors.ThrowIfRefused(book.CheckKeys(id, check));
     }
 }

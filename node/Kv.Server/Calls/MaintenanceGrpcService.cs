@@ -34,9 +34,9 @@ internal sealed class MaintenanceGrpcService(
             throw GrpcErrors.ToException(KvError.UnknownAlarmAction);
         bool isReading = request.Action == AlarmRequest.Types.AlarmAction.Get;
         Caller caller = isReading ? gate.RequireUser(context) : gate.RequireRoot(context);
-        AlarmResponse response = await log.ProposeAsync<AlarmResponse>(
+        (AlarmResponse response, long revision) = await log.ProposeAsync<AlarmResponse>(
             new InternalRaftRequest { Alarm = request }, caller);
-        response.Header = headers.Now();
+        response.Header = headers.At(revision);
         return response;
     }
 
@@ -66,6 +66,8 @@ internal sealed class MaintenanceGrpcService(
         };
         if (now.Leader == NodeId.None)
             response.Errors.Add(KvErrorTable.Text(KvError.NoLeader));
+        if (quota.Memory is { IsMemoryFull: true })
+            response.Errors.Add(NodeHealth.MemoryFull);
         response.Errors.AddRange(store.Alarms.Texts());
         return Task.FromResult(response);
     }

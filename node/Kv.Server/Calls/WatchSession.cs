@@ -57,7 +57,11 @@ internal sealed class WatchSession
                 while (_stream.TryRead(out WatchOutput? output))
                 {
                     ResumeReading();
-                    output.WriteTo(_context.BeginMessage(output.EncodedBytes));
+                    GrpcErrors.ThrowIfRefused(output.Error);
+                    MessageWriter message = _context.BeginMessage(output.EncodedBytes);
+                    output.WriteTo(message);
+                    if (output.HasMore)
+                        await WriteRestAsync(output, message);
                     await _context.SendAsync();
                     begunAt = _observer.OnSent(output, begunAt);
                 }
@@ -78,6 +82,17 @@ internal sealed class WatchSession
             await ended.CancelAsync();
             _stream.Close();
         }
+    }
+
+    private static async Task WriteRestAsync(WatchOutput output, MessageWriter message)
+    {
+        while (output.HasMore)
+        {
+            await message.FlushAsync();
+            output.WriteMore(message);
+        }
+
+        GrpcErrors.ThrowIfRefused(output.Error);
     }
 
     private static Channel<bool> CreateSignal() => Channel.CreateBounded<bool>(

@@ -15,7 +15,7 @@ internal sealed class RequestProposer(Proposer proposer, ProposalObserver observ
     /// <summary>Proposes a request. Throws <see cref="RpcException"/> with etcd's code and text if it is rejected.
     /// </summary>
     /// <param name="onlyInTerm">Applies only to priority requests; see <see cref="Proposer.ProposePriority"/>.</param>
-    public async Task<IMessage?> ProposeAsync(
+    public async Task<Applied<IMessage?>> ProposeAsync(
         InternalRaftRequest request, Caller caller = default, ulong onlyInTerm = 0)
     {
         ulong id = proposer.NextId();
@@ -31,14 +31,17 @@ internal sealed class RequestProposer(Proposer proposer, ProposalObserver observ
             : proposer.Propose(proposal, entry, trace));
         trace?.End(entry, proposal.AppliedAt, error);
         observer.OnEnded(observer.TimesOf(field), start, proposal.AppliedAt, error);
-        IMessage? answer = proposal.Reply.Message;
+        var answer = new Applied<IMessage?>(proposal.Reply.Message, proposal.Reply.Revision);
         proposer.Return(proposal);
         GrpcErrors.ThrowIfRefused(error);
         return answer;
     }
 
     /// <summary>Proposes a request whose response is a <typeparamref name="TResponse"/>.</summary>
-    public async Task<TResponse> ProposeAsync<TResponse>(InternalRaftRequest request, Caller caller = default)
-        where TResponse : class, IMessage, new() =>
-        await ProposeAsync(request, caller) as TResponse ?? new TResponse();
+    public async Task<Applied<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, Caller caller = default)
+        where TResponse : class, IMessage, new()
+    {
+        (IMessage? response, long revision) = await ProposeAsync(request, caller);
+        return new Applied<TResponse>(response as TResponse ?? new TResponse(), revision);
+    }
 }

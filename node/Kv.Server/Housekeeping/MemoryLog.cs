@@ -17,7 +17,7 @@ internal static partial class MemoryLog
 
     [LoggerMessage(
         LogLevel.Warning,
-        "rejected a deletion for lack of memory; delete fewer keys at a time and compact, or raise the memory limit")]
+        "rejected a deletion for lack of memory; delete fewer keys at a time, or raise the memory limit")]
     public static partial void RejectedDeletion(
         ILogger log, long keys, long neededBytes, long heapLimitBytes, long heapUsedBytes);
 

@@ -15,6 +15,10 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
 
     // Forced collections take at most a twentieth of the time.
     private const int CollectionSpacing = 20;
+
+    // Fast writes could use up the rest of the heap within that spacing, so above this share it is shorter.
+    private const double UrgentShare = 0.88;
+    private const int UrgentSpacing = 3;
     private const int SweepPart = 4;
 
     // The member is quiet if it allocates less than this between two reviews.
@@ -30,6 +34,7 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
 
     private readonly long _start = time.GetTimestamp();
     private TimeSpan _nextCollection;
+    private TimeSpan _nextUrgentCollection;
     private TimeSpan _nextReview = ReviewInterval;
     private TimeSpan _nextSweep = SweepInterval;
     private long _allocated;
@@ -56,7 +61,9 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
 
     public void Check()
     {
-        if (Now >= _nextCollection && (budget.IsMemoryFull || heap.UsedBytes > heap.LimitBytes * CollectShare))
+        bool isUrgent = !budget.IsMemoryFull && heap.UsedBytes > heap.LimitBytes * UrgentShare;
+        TimeSpan due = isUrgent ? _nextUrgentCollection : _nextCollection;
+        if (Now >= due && (budget.IsMemoryFull || heap.UsedBytes > heap.LimitBytes * CollectShare))
             CheckFullness();
         if (Now >= _nextSweep)
             Sweep();
@@ -72,6 +79,7 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         TimeSpan start = Now;
         heap.Collect();
         _nextCollection = start + ((Now - start) * CollectionSpacing);
+        _nextUrgentCollection = start + ((Now - start) * UrgentSpacing);
         long used = heap.UsedBytes;
         bool isFull = used > heap.LimitBytes * FullShare;
         if (isFull && !budget.IsMemoryFull)

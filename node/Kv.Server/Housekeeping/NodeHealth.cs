@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Grpc;
 using Kv.Primitives;
 using Kv.Raft;
 using Kv.Replication;
@@ -19,8 +20,15 @@ internal sealed class NodeHealth(
     /// <summary>Reported until the cluster has agreed on a version.</summary>
     public const string Undecided = "not_decided";
 
+    /// <summary>The error in a full member's status. It must not contain "alarm", which operators look for.</summary>
+    public const string MemoryFull = "etcdserver: memory is nearly full, so writes are rejected";
+
     // The key need not exist; the check only tests that a lookup works.
     private static readonly byte[] ProbeKey = "health"u8.ToArray();
+
+    public CallBudget? Memory { get; init; }
+
+    public string? WriteError => Memory is { IsMemoryFull: true } ? MemoryFull : null;
 
     public bool HasLeader => view.Leader != NodeId.None;
 

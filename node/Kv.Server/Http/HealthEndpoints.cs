@@ -19,7 +19,9 @@ namespace Kv.Server.Http;
 /// disk                         x      this member's disk is stalled, and another member leads
 /// </code>
 /// All three name a stalled disk, even if they succeed. A restart does not help a disk, and a stalled member that still
-/// leads is the best that clients can get.</summary>
+/// leads is the best that clients can get.
+/// A member whose memory is full stays ready, because clients must reach it to delete and compact. It fails
+/// <c>/health</c> and <c>/readyz/writable</c>, and <c>/readyz</c> adds a warning line.</summary>
 public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILogger log)
 {
     private const string Live = "livez";
@@ -29,6 +31,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
     private const string DataCorruption = "data_corruption";
     private const string NonLearner = "non_learner";
     private const string Disk = "disk";
+    private const string Writable = "writable";
 
     private static readonly string[] LiveChecks = [SerializableRead];
     private static readonly string[] ReadyChecks = [DataCorruption, SerializableRead, LinearizableRead, NonLearner];
@@ -44,7 +47,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
             ["", Ready] => await AnswerChecksAsync(request, Ready, ReadyChecks, cancelled),
             ["", Live, var check] when LiveChecks.Contains(check) =>
                 await AnswerChecksAsync(request, Live, [check], cancelled),
-            ["", Ready, var check] when ReadyChecks.Contains(check) =>
+            ["", Ready, var check] when check == Writable || ReadyChecks.Contains(check) =>
                 await AnswerChecksAsync(request, Ready, [check], cancelled),
             _ => null,
         };
@@ -79,6 +82,10 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
     {
         if (node.Alarms.FirstOrDefault(alarm => !excluded.Contains(alarm)) is { } raised)
             return $"ALARM {raised}";
+
+        // Liveness probes exclude NOSPACE or ask for a serializable check. A restart would not free the memory.
+        if (node.WriteError is not null && !isSerializable && !excluded.Contains("NOSPACE"))
+            return "MEMORY FULL";
         if (!isSerializable && !node.HasLeader)
             return "RAFT NO LEADER";
         string? error = await node.TryReadAsync(!isSerializable, cancelled);
@@ -115,7 +122,8 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
         }
 
         bool isVerbose = request.Query("verbose").Count > 0;
-        return PlainResponse.Of(200, PlainResponse.Text, $"{(isVerbose ? lines : warning)}ok\n")
+        string full = checks == ReadyChecks && node.WriteError is { } error ? $"[!]{Writable} failed: {error}\n" : "";
+        return PlainResponse.Of(200, PlainResponse.Text, $"{(isVerbose ? lines : warning)}{full}ok\n")
             .With("X-Content-Type-Options", "nosniff");
     }
 
@@ -130,6 +138,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
     /// <summary>Runs one check and returns its error, or null if it passes.</summary>
     private async ValueTask<string?> RunAsync(string check, CancellationToken cancelled) => check switch
     {
+        Writable => node.WriteError,
         NonLearner => node.IsLearner ? "not supported for learner" : null,
         DataCorruption => node.Alarms.Contains("CORRUPT") ? "alarm activated: CORRUPT" : null,
         _ => await node.TryReadAsync(check == LinearizableRead, cancelled),

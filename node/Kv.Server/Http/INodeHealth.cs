@@ -15,6 +15,9 @@ public interface INodeHealth
     /// <summary>Describes the call that this member's disk does not complete; null if there is none.</summary>
     string? DiskStall => null;
 
+    /// <summary>Says that this member rejects writes for lack of memory; null if it does not.</summary>
+    string? WriteError { get; }
+
     NodeVersions Versions { get; }
 
     RaftSummary Raft { get; }

@@ -22,6 +22,7 @@ public sealed class NodeMetrics : IDisposable
         Load = new LoadMetrics(Registry);
         Connections = new ConnectionMetrics(Registry);
         Tokens = Registry.Gauge("kv_node_auth_tokens", "Simple auth tokens that this member stores.");
+        StoreLimits = new StoreLimitMetrics(Registry);
         Peers = new PeerMetrics(Registry);
         GrpcMetrics.AddTo(Registry, methods);
         Handling = isExtensive ? new GrpcLatencyMetrics(Registry) : null;
@@ -50,6 +51,8 @@ public sealed class NodeMetrics : IDisposable
     public ConnectionMetrics Connections { get; }
 
     public Gauge Tokens { get; }
+
+    public StoreLimitMetrics StoreLimits { get; }
 
     public PeerMetrics Peers { get; }
 

@@ -35,6 +35,19 @@ internal static class NodeGauges
         metrics.Events.ReadFrom(() => counters.Events);
     }
 
+    public static void ConnectLimits(StoreLimitMetrics metrics, StoreParts store, Quota quota, WatchHub hub)
+    {
+        metrics.MemoryFull.ReadFrom(() => quota.Memory is { IsMemoryFull: true } ? 1 : 0);
+        metrics.Leases.ReadFrom(() => store.Leases.Count);
+        metrics.LeasesMax.Set(quota.LeasesMax);
+        metrics.LeaseKeys.ReadFrom(() => store.Leases.CountLargest());
+        metrics.LeaseKeysMax.Set(store.Leases.KeysMax);
+        metrics.WatchersMax.Set(hub.Limits.WatchersMax);
+        metrics.Refused.With("leases").ReadFrom(() => quota.RefusedLeases);
+        metrics.Refused.With("lease_keys").ReadFrom(() => quota.RefusedLeaseKeys);
+        metrics.Refused.With("watchers").ReadFrom(() => hub.Counters.Refused);
+    }
+
     private static void ConnectReplica(ServerMetrics metrics, ReplicaView view)
     {
         metrics.Role.HasLeader.ReadFrom(() => view.Leader == NodeId.None ? 0 : 1);

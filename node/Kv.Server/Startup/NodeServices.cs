@@ -64,10 +64,7 @@ internal sealed class NodeServices
         Reads = new LinearizableReads(
             replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, observation);
         Upkeep = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, observation);
-        Quota = new Quota(store.Backend, store.Alarms, Log, member.MemberId, configuration.Storage.QuotaBytes ?? 0)
-        {
-            Memory = Budget,
-        };
+        Quota = CreateQuota();
         _gate = new Authorizer(store.Auth, store, logins.Tokens, configuration.Tls.Client.RequiresCertificates);
         _headers = new ResponseHeaders(member.ClusterId, member.MemberId, replicated.View, store.Kv);
         var leader = new LeaderForwarder(
@@ -89,7 +86,10 @@ internal sealed class NodeServices
             observation.Metrics.Server.Role);
         Learner = new LearnerRule(member.MemberId, store.Members);
         Health = new NodeHealth(
-            member.MemberId, configuration.Member.AnnouncedVersion, store, replicated.View, Reads, Upkeep);
+            member.MemberId, configuration.Member.AnnouncedVersion, store, replicated.View, Reads, Upkeep)
+        {
+            Memory = Budget,
+        };
         Arrival = new TokenApplyWaiter(
             store.Auth, logins.Tokens, replicated.View, TimeProvider.System, configuration.Timing.RequestTimeout);
         RequireLeaderStreams =
@@ -157,6 +157,17 @@ internal sealed class NodeServices
         server.Add(global::Grpc.Health.V1.Health.BindService(new HealthGrpcService()));
     }
 
+    private Quota CreateQuota()
+    {
+        var quota = new Quota(_member.Store, Log, _member.MemberId, _configuration.Storage.QuotaBytes ?? 0)
+        {
+            Memory = Budget,
+            LeasesMax = MemoryLimits.LeasesMax,
+        };
+        NodeGauges.ConnectLimits(_observation.Metrics.StoreLimits, _member.Store, quota, _hub);
+        return quota;
+    }
+
     private void AddKv(GrpcServer server)
     {
         var reads = new KvReadHandler(
@@ -170,7 +181,7 @@ internal sealed class NodeServices
             _configuration.Limits.RequestBytesMax);
         var guard = new DeletionGuard(new RuntimeHeap(), Budget, TimeProvider.System, _observation.Log);
         int txnOpsMax = _configuration.Limits.TxnOperationsMax;
-        var writes = new KvWriteHandler(_proposer, _gate, Quota, _member.Store.Kv, guard, reads, txnOpsMax, _proposals);
+        var writes = new KvWriteHandler(_proposer, _gate, Quota, _member.Store, guard, reads, txnOpsMax, _proposals);
         server.AddUnary("/etcdserverpb.KV/Range", reads.RangeAsync);
         server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         server.AddUnary("/etcdserverpb.KV/DeleteRange", writes.DeleteRangeAsync);

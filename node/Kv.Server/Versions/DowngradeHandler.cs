@@ -61,6 +61,6 @@ internal sealed class DowngradeHandler(MembershipStore members, RequestProposer 
         return target;
     }
 
-    private Task<IMessage?> SetAsync(DowngradeInfoSetRequest request, Caller caller) =>
+    private Task<Applied<IMessage?>> SetAsync(DowngradeInfoSetRequest request, Caller caller) =>
         log.ProposeAsync(new InternalRaftRequest { DowngradeInfoSet = request }, caller);
 }

@@ -168,6 +168,19 @@ public sealed class PageFile : IDisposable
         _writing = null;
     }
 
+    /// <summary>Writes a transaction's pages without a meta page, and returns a pinned state for reading them.
+    /// </summary>
+    internal CommittedState Flush(WriteTransaction transaction, PageId root)
+    {
+        Invariant.Require(_writing == transaction);
+        var meta = new Meta(
+            transaction.PageSize, root, transaction.Root.Sequence, PageId.None, transaction.HighWater, transaction.Id);
+        _file.Grow(meta.Length);
+        _file.Write(transaction.Writer);
+        _file.Cover(meta.Length);
+        return new CommittedState(_file.Path, meta, _file.View);
+    }
+
     internal void Commit(WriteTransaction transaction, PageId root)
     {
         Invariant.Require(_writing == transaction);

@@ -11,6 +11,7 @@ public sealed class WriteTransaction : IDisposable
     private readonly WriteMemory _memory;
     private readonly List<FreedRun> _freed = [];
     private readonly List<(PageId Start, int Count)> _taken = [];
+    private CommittedState? _flushed;
 
     internal WriteTransaction(PageFile file, CommittedState state, ulong id, WriteMemory memory)
     {
@@ -25,10 +26,10 @@ public sealed class WriteTransaction : IDisposable
     public ulong Id { get; }
 
     /// <summary>The bucket that holds the top-level buckets.</summary>
-    public WriteBucket Root { get; }
+    public WriteBucket Root { get; private set; }
 
-    /// <summary>The committed state on which this transaction is based.</summary>
-    internal CommittedState State { get; }
+    /// <summary>The committed state on which this transaction is based, or the result of its last flush.</summary>
+    internal CommittedState State { get; private set; }
 
     internal Arena Memory => _memory.Keys;
 
@@ -61,6 +62,19 @@ public sealed class WriteTransaction : IDisposable
 
     public bool DeleteBucket(ReadOnlySpan<byte> name) => Root.DeleteBucket(name);
 
+    /// <summary>Writes the changes so far to unreferenced pages and frees their memory, so that a transaction can be
+    /// larger than the memory. Readers and a restart see none of them before the commit. All buckets must be opened
+    /// again.</summary>
+    public void Flush()
+    {
+        Invariant.Require(!IsEnded && !IsCompacting);
+        var next = _file.Flush(this, Root.Spill());
+        _flushed?.Unpin();
+        State = _flushed = next;
+        Root = new WriteBucket(this, BucketHeader.At(next.Meta.Root, next.Meta.Sequence));
+        _memory.Reset();
+    }
+
     /// <summary>Commits durably. After a failure the file must be reopened, because its contents on disk are unknown.
     /// </summary>
     public void Commit()
@@ -74,6 +88,7 @@ public sealed class WriteTransaction : IDisposable
         Observer?.OnLaidOut();
         _file.Commit(this, root);
         Observer?.OnCommitted();
+        _flushed?.Unpin();
         _memory.Reset();
     }
 
@@ -84,6 +99,7 @@ public sealed class WriteTransaction : IDisposable
 
         IsEnded = true;
         _file.RollBack(this);
+        _flushed?.Unpin();
         _memory.Reset();
     }
 

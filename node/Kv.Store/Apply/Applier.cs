@@ -69,6 +69,7 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
             error = ApplyAuth(new GlobalEntryId(clusterId, index), request, out answer);
 
         reply?.Message = answer;
+        reply?.Revision = parts.Kv.CurrentRevision;
         return error;
     }
 
@@ -88,8 +89,18 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
     {
         if (!parts.Leases.TryGetKeys(id, out byte[][]? keys))
             return KvError.LeaseNotFound;
-        parts.Kv.DeleteKeys(keys);
+        parts.Kv.DeleteKeys(Consume(keys));
         return parts.Leases.Remove(id);
+    }
+
+    // Each key becomes garbage once it is deleted. Its tombstone takes less memory, so a revocation always fits.
+    private static IEnumerable<byte[]> Consume(byte[][] keys)
+    {
+        for (int index = 0; index < keys.Length; index++)
+        {
+            yield return keys[index];
+            keys[index] = [];
+        }
     }
 
     private KvError Checkpoint(LeaseCheckpointRequest request)

@@ -39,18 +39,10 @@ public static class PermissionChecks
     /// <summary>Using a lease requires write permission on all keys attached to it.</summary>
     public static KvError Lease(StoreParts parts, Caller caller, long lease)
     {
-        if (!parts.Leases.TryGetKeys(lease, out byte[][]? keys))
-            return KvError.None; // applying the request reports the missing lease
-        if (parts.Auth.CheckRoot(caller.UserName) == KvError.None)
-            return KvError.None; // even with a stale auth revision, as in etcd
-        foreach (byte[] key in keys)
-        {
-            KvError error = parts.Auth.CheckRange(caller, isWrite: true, key, default);
-            if (error != KvError.None)
-                return error;
-        }
-
-        return KvError.None;
+        // Root passes even with a stale auth revision, as in etcd. Applying the request reports a missing lease.
+        return parts.Auth.CheckRoot(caller.UserName) == KvError.None
+            ? KvError.None
+            : parts.Leases.CheckKeys(lease, (key, end) => parts.Auth.CheckRange(caller, isWrite: true, key, end));
     }
 
     private static KvError Put(StoreParts parts, Caller caller, ReadOnlySpan<byte> request)

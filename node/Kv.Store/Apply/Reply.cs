@@ -19,6 +19,9 @@ public sealed class Reply
     /// <summary>The response of a request that is not on the hot path; null if it has none.</summary>
     public IMessage? Message { get; set; }
 
+    /// <summary>The store's revision right after a request that is not on the hot path was applied.</summary>
+    public long Revision { get; set; }
+
     /// <summary>The buffer into which the response is encoded.</summary>
     public IBufferWriter<byte> Writer => _encoded;
 

@@ -10,34 +10,59 @@ internal static class BatchWriter
     // Revisions are append-only, so pages need little room for later inserts.
     private const double KeyFillPercent = 0.9;
 
+    // One entry can add millions of rows to a batch. The transaction takes them in parts of this size, because it
+    // holds two copies of each row.
+    private const int PartRowsMax = 1 << 16;
+    private const long PartBytesMax = 16 << 20;
+
     public static void Write(
         WriteTransaction write, ReadOnlySpan<PendingBatch> batches, ReadOnlySpan<PrunedRows> pruned)
     {
-        WriteBucket keys = write.CreateBucketIfMissing(StoreBuckets.Name(StoreBucket.Key));
-        WriteBucket meta = write.CreateBucketIfMissing(StoreBuckets.Name(StoreBucket.Meta));
-        keys.FillPercent = KeyFillPercent;
+        WriteBucket keys = OpenKeys(write);
+        WriteBucket meta = OpenMeta(write);
         foreach (PrunedRows rows in pruned)
             Prune(keys, meta, rows);
 
         foreach (PendingBatch batch in batches)
         {
-            WriteRows(keys, batch);
+            WriteRows(write, batch);
             WriteOperations(write, batch);
         }
 
         if (batches.Length > 0 && batches[^1].ConsistentIndex > 0)
         {
+            meta = OpenMeta(write);
             PutNumber(meta, MetaKeys.ConsistentIndex, batches[^1].ConsistentIndex);
             PutNumber(meta, MetaKeys.Term, batches[^1].Term);
         }
     }
 
-    private static void WriteRows(WriteBucket keys, PendingBatch batch)
+    private static WriteBucket OpenKeys(WriteTransaction write)
     {
+        WriteBucket keys = write.CreateBucketIfMissing(StoreBuckets.Name(StoreBucket.Key));
+        keys.FillPercent = KeyFillPercent;
+        return keys;
+    }
+
+    private static WriteBucket OpenMeta(WriteTransaction write) =>
+        write.CreateBucketIfMissing(StoreBuckets.Name(StoreBucket.Meta));
+
+    private static void WriteRows(WriteTransaction write, PendingBatch batch)
+    {
+        WriteBucket keys = OpenKeys(write);
+        (int partStart, long partBytes) = (0, 0);
         Span<byte> key = stackalloc byte[Revision.DeletionBytes];
         for (int index = 0; index < batch.RowCount; index++)
         {
+            if (index - partStart == PartRowsMax || partBytes >= PartBytesMax)
+            {
+                write.Flush();
+                keys = OpenKeys(write);
+                (partStart, partBytes) = (index, 0);
+            }
+
             ref readonly PendingRow row = ref batch.Row(index);
+            partBytes += row.Value.Length;
             int length = row.Revision.Encode(key, row.IsDelete);
             keys.Put(key[..length], batch.Arena.Span(row.Value));
         }

@@ -7,7 +7,7 @@ public interface IChangeSink
     /// during the call, but its elements may be kept.</summary>
     void Publish(long revision, ReadOnlySpan<Change> changes);
 
-    /// <summary>Called when a snapshot has moved the store to <paramref name="revision"/>. The skipped revisions are
-    /// not published and must be read from history.</summary>
+    /// <summary>Called when a snapshot, or a request with very many changes, has moved the store to
+    /// <paramref name="revision"/>. The skipped revisions are not published and must be read from history.</summary>
     void Restore(long revision);
 }

@@ -34,11 +34,19 @@ internal sealed class KeyIndex
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool IsVisible(in KeySlot slot, long atRevision, out KeyState state)
     {
-        if (slot.Main > atRevision && slot.Past != KeySlot.NoPast)
-            return _past[slot.Past].TryFind(atRevision, out state);
+        if (slot.Main > atRevision)
+            return WasVisible(slot, atRevision, out state);
 
         state = slot.State;
-        return slot.IsLive && slot.Main <= atRevision;
+        return slot.IsLive;
+    }
+
+    /// <summary>The number of a key's revisions in the table of older revisions.</summary>
+    public int CountPast(ReadOnlySpan<byte> key)
+    {
+        IndexLeaf leaf = LeafOf(key);
+        int past = leaf.Keys.Find(key, out int position) ? leaf.Slots[position].Past : KeySlot.NoPast;
+        return past == KeySlot.NoPast ? 0 : _past[past].Count;
     }
 
     /// <summary>Whether the index still has this revision of the key, as a put or a tombstone.</summary>
@@ -50,6 +58,7 @@ internal sealed class KeyIndex
 
         ref readonly KeySlot slot = ref leaf.Slots[position];
         return (slot.Main == revision.Main && slot.Sub == revision.Sub) ||
+            (slot.HoldsPut && slot.HeldPut.State.Modified == revision) ||
             (slot.Past != KeySlot.NoPast && _past[slot.Past].Contains(revision));
     }
 
@@ -147,7 +156,7 @@ internal sealed class KeyIndex
         return counted;
     }
 
-    /// <summary>Counts the live keys of the scan's next leaf, and finds their average length.</summary>
+    /// <summary>Counts the live keys of the scan's next leaf, and adds up their lengths.</summary>
     public int CountLeaf(ref IndexScan scan, out int keyBytes)
     {
         (int count, int bytes) = (0, 0);
@@ -158,7 +167,7 @@ internal sealed class KeyIndex
                 (count, bytes) = (count + 1, bytes + leaf.Keys.LengthOf(position));
         }
 
-        keyBytes = bytes / Math.Max(count, 1);
+        keyBytes = bytes;
         return count;
     }
 
@@ -198,10 +207,13 @@ internal sealed class KeyIndex
 
         foreach (ref readonly KeySlot slot in leaf.Slots[from..to])
         {
-            if (slot.Past == KeySlot.NoPast)
+            if (!slot.HasPast)
                 continue;
             Revision? shown = IsVisible(slot, shownAt, out KeyState state) ? state.Modified : null;
-            _past[slot.Past].Collect(upTo, except: shown, hidden);
+            if (slot.Past != KeySlot.NoPast)
+                _past[slot.Past].Collect(upTo, except: shown, hidden);
+            if (slot.HoldsPut && slot.HeldPut.State.Modified is var held && held.Main <= upTo && held != shown)
+                hidden.Add(held);
         }
     }
 
@@ -222,11 +234,20 @@ internal sealed class KeyIndex
     private static KeySlot Deletion(Revision revision) =>
         new() { Main = revision.Main, Sub = (int)revision.Sub, Version = KeySlot.DeletedVersion };
 
+    private bool WasVisible(in KeySlot slot, long atRevision, out KeyState state)
+    {
+        state = slot.HoldsPut ? slot.HeldPut.State : default;
+        if (slot.HoldsPut && state.Modified.Main <= atRevision)
+            return true;
+        return slot.Past != KeySlot.NoPast && _past[slot.Past].TryFind(atRevision, out state);
+    }
+
     private bool IsAnyUpTo(IndexLeaf leaf, long revision)
     {
         foreach (ref readonly KeySlot slot in leaf.Slots)
         {
-            if (slot.Main <= revision || (slot.Past != KeySlot.NoPast && _past[slot.Past].BeginsBy(revision)))
+            long main = slot.HoldsPut ? slot.HeldPut.Main : slot.Main;
+            if (main <= revision || (slot.Past != KeySlot.NoPast && _past[slot.Past].BeginsBy(revision)))
                 return true;
         }
 
@@ -278,10 +299,16 @@ internal sealed class KeyIndex
         Invariant.Require(next.Main > slot.Main || (next.Main == slot.Main && next.Sub > slot.Sub));
         int born = (next.IsLive ? 1 : 0) - (slot.IsLive ? 1 : 0);
         leaf.PastCount += slot.HasPast ? 0 : 1;
-        int past = slot.Past == KeySlot.NoPast ? _past.Add() : slot.Past;
-        _past[past].Append(slot);
-        slot = next;
-        slot.Past = past;
+        if (next.IsLive || !slot.TryDelete(next.Main, next.Sub))
+        {
+            int past = slot.Past == KeySlot.NoPast ? _past.Add() : slot.Past;
+            if (slot.HoldsPut)
+                _past[past].Append(slot.HeldPut);
+            _past[past].Append(slot);
+            slot = next;
+            slot.Past = past;
+        }
+
         Summarize(leaf, slot.Main, born);
     }
 
@@ -371,13 +398,16 @@ internal sealed class KeyIndex
             return;
         }
 
+        if (slot.HoldsPut && slot.Main == revision)
+            slot.DropHeldPut();
         if (slot.Past == KeySlot.NoPast)
             return;
 
         PastRevisions past = _past[slot.Past];
-        if (slot.Main > revision)
+        KeySlot following = slot.HoldsPut ? slot.HeldPut : slot;
+        if (following.Main > revision)
             past.Compact(revision);
-        else if (slot.IsLive && past.EndsWithDeletionAt(revision))
+        else if (following.IsLive && past.EndsWithDeletionAt(revision))
             past.DropFirst(past.Count - 1);
         else
             past.DropFirst(past.Count);

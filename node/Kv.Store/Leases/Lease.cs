@@ -34,8 +34,13 @@ internal sealed class Lease(long id, long loggedTtl, long ttl, long remainingTtl
 
     public long Expiry => Volatile.Read(ref _expiry);
 
-    /// <summary>The attached keys. Guarded by the lease store's lock.</summary>
-    public LeaseKeys Keys { get; } = new();
+    /// <summary>The start of the list of attached keys in the <see cref="AttachedKeys"/>.</summary>
+    public int FirstKey { get; set; } = AttachedKeys.None;
+
+    public int KeyCount { get; set; }
+
+    /// <summary>No attached key is outside these inclusive bounds. They are null if no key is attached.</summary>
+    public (byte[]? Low, byte[]? High) Bounds { get; set; }
 
     /// <summary>Identifies the leadership period in which this member scheduled the lease's expiry. Used only by the
     /// expiry loop.</summary>

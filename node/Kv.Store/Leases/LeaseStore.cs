@@ -15,26 +15,37 @@ public sealed class LeaseStore : ILeaseAttachments
     /// <summary>The longest a lease may be granted for, in seconds.</summary>
     public const long TtlMax = 9_000_000_000;
 
+    /// <summary>The default of <see cref="KeysMax"/>. No other entry is applied during a revocation.</summary>
+    public const int DefaultKeysMax = 1_000_000;
+
     private readonly long _ttlMin;
-    private readonly Dictionary<byte[], Lease> _leaseOfKey = new(KeyEquality.Instance);
-    private readonly Dictionary<byte[], Lease>.AlternateLookup<ReadOnlySpan<byte>> _leaseOfKeySpan;
     private readonly Lock _keysGate = new();
     private readonly Backend _backend;
     private volatile ConcurrentDictionary<long, Lease> _leases;
+    private AttachedKeys _keys;
+    private int _count;
 
     /// <param name="ttlMin">The minimum TTL in seconds, which lets a lease survive a leader election. It depends on
     /// this member's flags, so it is never applied to stored TTLs. It affects only this member's proposals and expiry
     /// times.</param>
-    public LeaseStore(Backend backend, long ttlMin)
+    public LeaseStore(Backend backend, long ttlMin, int keysMax = DefaultKeysMax)
     {
         _backend = backend;
         _ttlMin = ttlMin;
-        _leaseOfKeySpan = _leaseOfKey.GetAlternateLookup<ReadOnlySpan<byte>>();
+        KeysMax = keysMax;
+        _keys = new AttachedKeys(keysMax);
         _leases = Load(backend);
     }
 
-    /// <summary>The number of leases. Thread-safe, but too slow to call for every request.</summary>
-    public int Count => _leases.Count;
+    /// <summary>The number of leases. Thread-safe.</summary>
+    public int Count => Volatile.Read(ref _count);
+
+    /// <summary>The limit on the keys of one lease. It is checked before a put is proposed, never when it is applied.
+    /// </summary>
+    public int KeysMax { get; }
+
+    /// <summary>Whether any lease has reached <see cref="KeysMax"/>. Thread-safe.</summary>
+    public bool IsAnyFull => _keys.FullLeaseCount > 0;
 
     /// <summary>Notified of grants and revocations. Set once, before any entry is applied.</summary>
     internal LeaseExpiryTracker? Clock { get; set; }
@@ -59,6 +70,7 @@ public sealed class LeaseStore : ILeaseAttachments
         var lease = new Lease(id, ttl, grantedTtl, remainingTtl: 0);
         if (!_leases.TryAdd(id, lease))
             return KvError.LeaseExists;
+        _count++;
         Store(lease);
         Clock?.OnGranted(lease);
         return KvError.None;
@@ -72,9 +84,49 @@ public sealed class LeaseStore : ILeaseAttachments
         if (!_leases.TryGetValue(id, out Lease? lease))
             return false;
         lock (_keysGate)
-            sortedKeys = lease.Keys.ToSortedArray();
+        {
+            sortedKeys = new byte[lease.IsRevoked ? 0 : lease.KeyCount][];
+            int number = lease.FirstKey;
+            for (int index = sortedKeys.Length - 1; index >= 0; index--)
+                sortedKeys[index] = _keys.Next(ref number);
+        }
+
+        Array.Sort(sortedKeys, static (left, right) => left.AsSpan().SequenceCompareTo(right));
         return true;
     }
+
+    /// <summary>Checks all keys of a lease, and returns the first error. If one range around them passes, they are not
+    /// visited. A missing lease has no keys. Thread-safe.</summary>
+    public KvError CheckKeys(long id, KeyCheck check)
+    {
+        if (!_leases.TryGetValue(id, out Lease? lease))
+            return KvError.None;
+        lock (_keysGate)
+        {
+            (byte[]? low, byte[]? high) = lease.Bounds;
+            if (lease.IsRevoked || lease.KeyCount == 0)
+                return KvError.None;
+            if (low != high && check(low, high) == KvError.None && check(high, []) == KvError.None)
+                return KvError.None;
+
+            KvError error = KvError.None;
+            for (int number = lease.FirstKey; number != AttachedKeys.None && error == KvError.None;)
+                error = check(_keys.Next(ref number), []);
+            return error;
+        }
+    }
+
+    /// <summary>Whether a put of this key would keep the lease within <see cref="KeysMax"/>. Thread-safe.</summary>
+    public bool HasRoomFor(long id, ReadOnlySpan<byte> key)
+    {
+        if (!_leases.TryGetValue(id, out Lease? lease) || lease.KeyCount < KeysMax)
+            return true;
+        lock (_keysGate)
+            return _keys.Find(key, out _) is var number and not AttachedKeys.None && _keys.LeaseAt(number) == lease;
+    }
+
+    /// <summary>Returns the number of keys on the largest lease. Thread-safe, but it visits every lease.</summary>
+    public int CountLargest() => _leases.Select(static pair => pair.Value.KeyCount).DefaultIfEmpty().Max();
 
     /// <summary>Removes a lease. Its keys must have been deleted in the same entry, so that both changes commit
     /// together.</summary>
@@ -83,8 +135,8 @@ public sealed class LeaseStore : ILeaseAttachments
         if (!_leases.TryRemove(id, out Lease? lease))
             return KvError.LeaseNotFound;
 
-        lock (_keysGate)
-            Invariant.Require(lease.Keys.Count == 0);
+        Invariant.Require(lease.KeyCount == 0);
+        _count--;
         lease.IsRevoked = true;
         Span<byte> key = stackalloc byte[sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(key, id);
@@ -111,28 +163,26 @@ public sealed class LeaseStore : ILeaseAttachments
     {
         bool exists = _leases.TryGetValue(lease, out Lease? target);
         Invariant.Require(exists);
-        byte[]? known = null;
-        if (_leaseOfKey.Count > 0 && _leaseOfKeySpan.TryGetValue(key, out known, out Lease? former))
-        {
-            if (former == target)
-                return;
-            lock (_keysGate)
-                former.Keys.Remove(known);
-        }
-
-        known ??= key.ToArray();
-        _leaseOfKey[known] = target!;
+        int number = _keys.Find(key, out int hash);
+        if (number != AttachedKeys.None && _keys.LeaseAt(number) == target)
+            return;
         lock (_keysGate)
-            target!.Keys.Add(known);
+        {
+            if (number == AttachedKeys.None)
+                _keys.Add(key.ToArray(), hash, target!);
+            else
+                _keys.Move(number, target!);
+        }
     }
 
     public void Detach(ReadOnlySpan<byte> key)
     {
         // This runs for every deletion and every put without a lease, so it must be cheap when no key has a lease.
-        if (_leaseOfKey.Count == 0 || !_leaseOfKeySpan.Remove(key, out byte[]? known, out Lease? lease))
+        int number = _keys.Count == 0 ? AttachedKeys.None : _keys.Find(key, out _);
+        if (number == AttachedKeys.None)
             return;
         lock (_keysGate)
-            lease.Keys.Remove(known);
+            _keys.Remove(number);
     }
 
     /// <summary>Replaces all leases with those of a snapshot. Keys are attached again when the key index is rebuilt.
@@ -145,7 +195,9 @@ public sealed class LeaseStore : ILeaseAttachments
             Clock?.OnRevoked();
         }
 
-        _leaseOfKey.Clear();
+        // Readers skip revoked leases, whose lists refer to the old table.
+        lock (_keysGate)
+            _keys = new AttachedKeys(KeysMax);
         _leases = Load(from);
     }
 
@@ -161,6 +213,7 @@ public sealed class LeaseStore : ILeaseAttachments
             leases[stored.ID] = lease;
             Clock?.OnGranted(lease);
         });
+        _count = leases.Count;
         return leases;
     }
 

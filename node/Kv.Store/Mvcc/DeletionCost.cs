@@ -1,20 +1,21 @@
 namespace Kv.Store;
 
-/// <summary>An estimate of the memory that a request's deletions take while they are applied.</summary>
+/// <summary>An estimate of the memory that a request's deletions take until they are in the database file.</summary>
 public readonly record struct DeletionCost(long Keys, long Bytes)
 {
-    /// <summary>What the index keeps for each deleted key until a compaction.</summary>
-    public const int HistoryBytes = 120;
+    // A tombstone's row in the batch, besides its key. The batch leaves up to an eighth of its chunks unused.
+    private const int RowBytes = 40;
+    private const int UnusedPart = 8;
 
-    // The history, a row of the batch, a watch event and an element of the commit. Their lists grow by doubling.
-    private const int OverheadBytes = 400;
-    private const int KeyCopies = 3;
+    // The places of a previous value, in lists that grow by doubling. The response has its own limit.
+    private const int PreviousBytes = 64;
 
     public static DeletionCost DeleteRange(MvccStore store, ReadOnlySpan<byte> request)
     {
         DeleteRangeRequestView.TryRead(request, out DeleteRangeRequestView delete);
-        (long keys, int keyBytes) = store.MeasureKeys(delete.Range);
-        return new DeletionCost(keys, keys * (OverheadBytes + (KeyCopies * keyBytes)));
+        (long keys, long keyBytes) = store.MeasureKeys(delete.Range);
+        int overhead = RowBytes + (delete.WantsPrevious ? PreviousBytes : 0);
+        return new DeletionCost(keys, (keys * overhead) + keyBytes + (keyBytes / UnusedPart));
     }
 
     /// <summary>Returns the cost of the more expensive branch, because either one may run.</summary>

@@ -78,30 +78,32 @@ public sealed class MvccStore : IHistory
         }
     }
 
-    /// <summary>Counts the live keys in a range, and estimates their length from the first leaf. Thread-safe.
-    /// </summary>
-    public (long Count, int KeyBytes) MeasureKeys(KeyRange range)
+    /// <summary>Counts the live keys in a range, and adds up their lengths. Thread-safe.</summary>
+    public (long Count, long KeyBytes) MeasureKeys(KeyRange range)
     {
-        const int StepSlots = 512;
         if (range.IsSingle)
             return (1, range.Key.Length);
 
-        (long count, int keyBytes) = (0, 0);
+        (long count, long keyBytes) = (0, 0);
         var scan = new IndexScan(range);
         while (!scan.IsDone)
         {
-            int budget = StepSlots;
             lock (_space.Gate)
             {
-                if (count == 0)
-                    count = _space.Index.CountLeaf(ref scan, out keyBytes);
-                else
-                    count += _space.Index.Count(ref scan, long.MaxValue, ref budget);
+                count += _space.Index.CountLeaf(ref scan, out int leafBytes);
+                keyBytes += leafBytes;
             }
         }
 
         scan.Dispose();
         return (count, keyBytes);
+    }
+
+    /// <summary>The number of a key's older revisions that take memory until a compaction. Thread-safe.</summary>
+    public int CountPast(ReadOnlySpan<byte> key)
+    {
+        lock (_space.Gate)
+            return _space.Index.CountPast(key);
     }
 
     /// <summary>Loads the keys from the backend and resumes any unfinished compaction. Leases must be loaded first,
@@ -300,6 +302,20 @@ public sealed class MvccStore : IHistory
         try
         {
             return StoreHistory.Read(view, fromRevision, current, revisionsMax, bytesMax, sink);
+        }
+        finally
+        {
+            Backend.Release(view);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void ReadRevision(Revision from, IRevisionSink sink)
+    {
+        StoreView view = _space.Backend.Hold();
+        try
+        {
+            StoreHistory.ReadRevision(view, from, sink);
         }
         finally
         {

@@ -13,6 +13,10 @@ internal ref struct RangeReader
     // A list that grew larger than this is not kept for the thread's next read.
     private const int StatesKeptMax = 16 << 10;
 
+    // Keys-only results are built from the index, which is fastest, but a response is admitted only after it is built.
+    // Beyond this part of the limit on responses, they refer to the rows instead, as other results do.
+    private const int BuiltPart = 16;
+
     // A per-thread buffer for index results, reused across reads.
     [ThreadStatic]
     private static List<KeyState>? _statesOfThread;
@@ -136,9 +140,11 @@ internal ref struct RangeReader
         if (!request.KeysOnly)
             return slice;
 
+        // The value and the lease are a row's last fields.
         KeyValueView.TryRead(view.Read(slice), out KeyValueView keyValue);
-        long lease = request.Target == SortTarget.Value ? keyValue.Lease : 0;
-        return Make(reply, keyValue.Key, state, lease);
+        return request.Target == SortTarget.Value && keyValue.Lease != 0
+            ? Make(reply, keyValue.Key, state, keyValue.Lease)
+            : slice.Prefix(KeyValueCodec.SizeOf(keyValue.Key.Length, state, valueLength: 0, lease: 0));
     }
 
     private static ValueSlice Make(RangeReply reply, ReadOnlySpan<byte> key, in KeyState state, long lease)
@@ -192,7 +198,10 @@ internal ref struct RangeReader
             lock (_space.Gate)
                 Step(ref scan, limit - _reply.Slices.Count);
             foreach (KeyState state in _states)
-                _reply.Slices.Add(_view.Find(state.Modified, ref finger));
+            {
+                _reply.Slices.Add(
+                    _request.KeysOnly ? Fetch(_view, state, _request, _reply) : _view.Find(state.Modified, ref finger));
+            }
         }
 
         if (counts)
@@ -201,7 +210,7 @@ internal ref struct RangeReader
         scan.Dispose();
     }
 
-    // Counts every key that it visits and collects up to `wanted` of them. Keys-only results are encoded immediately.
+    // Counts every key that it visits and collects up to `wanted` of them. Keys-only results may be encoded at once.
     private readonly void Step(ref IndexScan scan, long wanted)
     {
         int budget = StepSlots;
@@ -218,7 +227,7 @@ internal ref struct RangeReader
                 _reply.Count++;
                 if (wanted-- <= 0)
                     continue;
-                if (_request.KeysOnly)
+                if (_request.KeysOnly && _reply.OwnArena.Bytes < _space.AnswerBytesMax / BuiltPart)
                     _reply.Slices.Add(MakeFrom(leaf, position, state));
                 else
                     _states.Add(state);

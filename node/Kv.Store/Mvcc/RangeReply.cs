@@ -58,7 +58,7 @@ public sealed class RangeReply : IDisposable
 
     /// <summary>The memory held until disposal: one reference per key, plus any KeyValues built for this response.
     /// </summary>
-    public long HeldBytes => (_slices.Count * PlaceBytes) + (_own is null ? 0 : _keyValueBytes);
+    public long HeldBytes => (_slices.Count * PlaceBytes) + (_own?.Bytes ?? 0);
 
     /// <summary>Returns an encoded KeyValue, which is valid until the reply is disposed.</summary>
     public ReadOnlySpan<byte> KeyValue(int index) => Read(_slices[index]);

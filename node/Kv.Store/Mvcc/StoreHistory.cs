@@ -33,6 +33,17 @@ internal static class StoreHistory
         return Math.Max(current, from) + 1;
     }
 
+    public static void ReadRevision(StoreView view, Revision from, IRevisionSink sink)
+    {
+        var cursor = new RowCursor(view, from);
+        while (cursor.MoveNext() && cursor.Revision.Main == from.Main)
+        {
+            ReadOnlySpan<byte> key = RowGroup.KeyOf(view, cursor.Value, cursor.Revision);
+            if (sink.Wants(key, cursor.IsDelete) && !sink.TryAdd(Make(view, cursor, key.Length)))
+                return;
+        }
+    }
+
     private static Change Make(StoreView view, in RowCursor row, int keyLength)
     {
         ReadOnlyMemory<byte> keyValue = row.IsDelete ? Deletion(view, row) : view.Keep(row.Value);

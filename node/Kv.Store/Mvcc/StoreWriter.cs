@@ -13,6 +13,9 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
     // A list of changes that grew larger than this is not kept for the next request.
     private const int ChangesKeptMax = 4096;
 
+    // A revision with more changes is not published. Watchers read it from history, a part at a time.
+    private const int PublishedChangesMax = 16_384;
+
     private Change[] _changes = new Change[16];
     private int _changeCount;
     private long _sub;
@@ -88,7 +91,10 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
             return space.Current;
 
         space.Current = _main;
-        Sink?.Publish(_main, _changes.AsSpan(0, _changeCount));
+        if (_sub > PublishedChangesMax)
+            Sink?.Restore(_main);
+        else
+            Sink?.Publish(_main, _changes.AsSpan(0, _changeCount));
         if (_changes.Length > ChangesKeptMax)
             _changes = new Change[ChangesKeptMax];
         else
@@ -151,7 +157,12 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
     private void AddChange(Revision revision, bool isDelete, int keyLength, PendingBytes place)
     {
         if (_changeCount == _changes.Length)
+        {
+            if (_changeCount >= PublishedChangesMax)
+                return;
             Array.Resize(ref _changes, _changes.Length * 2);
+        }
+
         ReadOnlyMemory<byte> keyValue = space.Backend.Arena.Memory(place);
         ReadOnlyMemory<byte> key = keyValue.Slice(KeyValueCodec.KeyOffset(keyLength), keyLength);
         _changes[_changeCount++] = new Change(revision, isDelete, key, keyValue);

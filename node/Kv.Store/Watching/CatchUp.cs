@@ -11,10 +11,10 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
     private const int UsualBytesMax = 512 * 1024;
     private const int RevisionsMin = 4;
 
-    private readonly WatcherIndex _index = new(history);
+    private readonly WatcherIndex _index = new(history, limits);
     private readonly List<Watcher> _watchers = [];
-    private readonly List<Change> _read = [];
-    private int _turn;
+    private long _turn;
+    private long _current;
 
     public int Count => _watchers.Count;
 
@@ -54,25 +54,22 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
     /// <paramref name="delivery"/>.</summary>
     public void Step(long current, Delivery delivery, List<Watcher> arrived)
     {
-        Watcher picked = _watchers[_turn++ % _watchers.Count];
+        Watcher picked = _watchers[(int)(_turn++ % _watchers.Count)];
         long from = picked.Next;
         Invariant.Require(from <= current);
 
+        _current = current;
         long end = Read(from, current, picked.Request.Fragment);
         Invariant.Require(end > from);
         end = Math.Min(end, current + 1);
 
         // If a compaction ran during the read, some changes may be missing, so discard them all.
-        bool isWhole = history.CompactRevision <= from;
-        foreach (Change change in _read)
+        if (history.CompactRevision > from)
         {
-            if (isWhole && change.Revision.Main < end)
-                _index.Stage(change);
-        }
-
-        _read.Clear();
-        if (!isWhole)
+            foreach (WatchGroup group in _index.TakeStaged())
+                group.Staged.Clear();
             return;
+        }
 
         delivery.DeliverTo(_index.TakeStaged(), from, headerRevision: current);
         foreach (Watcher refused in delivery.Refused)
@@ -82,7 +79,11 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
 
     bool IHistorySink.Wants(ReadOnlySpan<byte> key) => _index.Watches(key);
 
-    void IHistorySink.Add(in Change change) => _read.Add(change);
+    void IHistorySink.Add(in Change change)
+    {
+        if (change.Revision.Main <= _current)
+            _index.Stage(change);
+    }
 
     private long Read(long from, long current, bool isFragmented)
     {

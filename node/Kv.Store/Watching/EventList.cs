@@ -33,6 +33,13 @@ internal sealed class EventList
         Cost += cost;
     }
 
+    /// <summary>Keeps only the first events, which together cost <paramref name="cost"/>.</summary>
+    public void Truncate(int count, long cost)
+    {
+        _events.AsSpan(count, Count - count).Clear();
+        (Count, Cost) = (count, cost);
+    }
+
     public void Clear()
     {
         if (_events.Length > KeptMax)

@@ -8,6 +8,7 @@ public sealed class WatchCounters
     private long _watchers;
     private long _slowWatchers;
     private long _events;
+    private long _refused;
 
     internal WatchCounters(PendingTotal pending) => _pending = pending;
 
@@ -26,6 +27,11 @@ public sealed class WatchCounters
 
     /// <summary>The number of events delivered to streams since startup.</summary>
     public long Events => Volatile.Read(ref _events);
+
+    /// <summary>The number of watchers refused because of <see cref="WatchLimits.WatchersMax"/>.</summary>
+    public long Refused => Volatile.Read(ref _refused);
+
+    internal void CountRefusal() => Interlocked.Increment(ref _refused);
 
     internal void AddStreams(int count) => Interlocked.Add(ref _streams, count);
 

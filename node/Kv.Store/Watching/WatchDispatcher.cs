@@ -8,6 +8,7 @@ internal sealed class WatchDispatcher
 {
     public const string RangeIsEmpty = "mvcc: watcher range is empty";
     public const string IdIsTaken = "mvcc: duplicate watch ID provided on the WatchStream";
+    public const string TooManyWatchers = "etcdserver: too many watchers";
 
     // Staged events are delivered when they reach this size, so that a full stream is detected early.
     private const long StagedCostMax = 256 * 1024;
@@ -22,6 +23,7 @@ internal sealed class WatchDispatcher
     private readonly List<WatchStream> _streams = [];
     private readonly List<Watcher> _moved = [];
     private long _revision;
+    private long _weight;
     private int _lostInterest;
 
     public WatchDispatcher(IHistory history, WatchLimits limits, WatchCounters counters, Random random, long revision)
@@ -30,7 +32,7 @@ internal sealed class WatchDispatcher
         _limits = limits;
         _counters = counters;
         _schedule = new ProgressSchedule(limits, random);
-        _live = new WatcherIndex(history);
+        _live = new WatcherIndex(history, limits);
         _catchUp = new CatchUp(history, limits);
         _delivery = new Delivery(counters);
         _revision = revision;
@@ -164,8 +166,19 @@ internal sealed class WatchDispatcher
             Refuse(stream, IdIsTaken);
         else if (stream.State.IsClosed)
             _lostInterest++;
+        else if (_weight + WeightOf(wanted) > _limits.WatchersMax)
+            RefuseAtLimit(stream);
         else
             Add(stream, wanted);
+    }
+
+    private static int WeightOf(WatchCreate wanted) =>
+        1 + ((wanted.Range.Key.Length + wanted.Range.RangeEnd.Length) / 1024);
+
+    private void RefuseAtLimit(WatchStream stream)
+    {
+        _counters.CountRefusal();
+        Refuse(stream, TooManyWatchers);
     }
 
     private void Refuse(WatchStream stream, string reason)
@@ -183,6 +196,7 @@ internal sealed class WatchDispatcher
             Next = wanted.StartRevision != 0 ? wanted.StartRevision : _revision + 1,
         };
         state.Watchers.Add(id, watcher);
+        _weight += WeightOf(wanted);
         _counters.AddWatchers(1);
         _delivery.DeliverTo(stream, WatchNotice.Created(id, _revision));
         if (watcher.Next > _revision)
@@ -246,6 +260,7 @@ internal sealed class WatchDispatcher
                 break;
         }
 
+        _weight -= WeightOf(watcher.Request);
         _counters.AddWatchers(-1);
         if (watcher.State is WatcherState.Behind or WatcherState.Waiting)
             _counters.AddSlowWatchers(-1);

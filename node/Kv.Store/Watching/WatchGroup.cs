@@ -8,6 +8,10 @@ internal sealed class WatchGroup(WatchFilters filters, bool withPrevious)
 {
     private readonly List<Watcher> _members = [];
 
+    // The number and cost of the staged events before the last revision.
+    private int _countBefore;
+    private long _costBefore;
+
     public WatchFilters Filters { get; } = filters;
 
     public bool WithPrevious { get; } = withPrevious;
@@ -19,6 +23,22 @@ internal sealed class WatchGroup(WatchFilters filters, bool withPrevious)
     public ReadOnlySpan<Watcher> Members => CollectionsMarshal.AsSpan(_members);
 
     public bool Wants(bool isDelete) => (Filters & (isDelete ? WatchFilters.NoDelete : WatchFilters.NoPut)) == 0;
+
+    /// <summary>Whether the events of this revision have already been replaced by a placeholder.</summary>
+    public bool Streams(long revision) => Staged.Events is [.., { IsStreamed: true } last] && last.Revision == revision;
+
+    /// <summary>Stages an event. If its revision then exceeds a limit, a placeholder replaces the revision's events.
+    /// </summary>
+    public void Stage(PendingEvent added, int eventsMax, long costMax)
+    {
+        if (Staged.Count == 0 || Staged.Events[^1].Revision != added.Revision)
+            (_countBefore, _costBefore) = (Staged.Count, Staged.Cost);
+        Staged.Add(added);
+        if (Staged.Count - _countBefore <= eventsMax && Staged.Cost - _costBefore <= costMax)
+            return;
+        Staged.Truncate(_countBefore, _costBefore);
+        Staged.Add(new PendingEvent([], added.Revision));
+    }
 
     public void Add(Watcher watcher)
     {

@@ -32,6 +32,7 @@ public sealed class WatchHub : IChangeSink
         _limits = limits;
         _identity = identity;
         _lane = lane;
+        History = history;
         _work = Work;
         _revision = history.CurrentRevision;
         Counters = new WatchCounters(_pending);
@@ -39,6 +40,10 @@ public sealed class WatchHub : IChangeSink
     }
 
     public WatchCounters Counters { get; }
+
+    public WatchLimits Limits => _limits;
+
+    internal IHistory History { get; }
 
     /// <summary>Null unless debug logging is on.</summary>
     public IWatchTrace? Trace { get => _desk.Trace; init => _desk.Trace = value; }

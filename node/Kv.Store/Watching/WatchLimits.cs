@@ -39,6 +39,19 @@ public sealed record WatchLimits
 
     public long PublishedBytesMax { get; init; } = 64 * 1024 * 1024;
 
+    /// <summary>If one revision has more events than this for a watcher, or more bytes than
+    /// <see cref="RevisionBytesMax"/>, they are not buffered. See <see cref="StreamedRevision"/>.</summary>
+    public int RevisionEventsMax { get; init; } = 8192;
+
+    public long RevisionBytesMax { get; init; } = 4 * 1024 * 1024;
+
+    /// <summary>The size of the events that the hub encodes in one step. Beyond it, only very small revisions are
+    /// buffered.</summary>
+    public long StagedBytesMax { get; init; } = 32 * 1024 * 1024;
+
+    /// <summary>The limit on watchers. A watcher counts once more for each KiB of its key and range end.</summary>
+    public long WatchersMax { get; init; } = long.MaxValue;
+
     /// <summary>The limit on a stream's unanswered requests plus unread answers. At this limit, the gRPC service should
     /// stop reading from the client.</summary>
     public int RequestsMax { get; init; } = 1024;

@@ -31,6 +31,7 @@ public sealed class WatchOutput
     private int _headBytes;
     private EventList? _events;
     private Range _range;
+    private StreamedRevision? _streamed;
 
     internal WatchOutput(WatchIdentity identity) => _identity = identity;
 
@@ -43,7 +44,17 @@ public sealed class WatchOutput
     /// <summary>Whether the response is a progress notification.</summary>
     public bool IsProgress { get; private set; }
 
-    /// <summary>Appends <see cref="EncodedBytes"/> bytes to <paramref name="writer"/>.</summary>
+    /// <summary>If set, the response cannot be sent or completed, and the stream must end with this error.</summary>
+    public KvError Error { get; private set; }
+
+    /// <summary>Whether the response is too large to buffer, and <see cref="WriteMore"/> has more of it.</summary>
+    public bool HasMore => _streamed is { HasMore: true } && Error == KvError.None;
+
+    /// <summary>Appends the next piece of a large response, or sets <see cref="Error"/>.</summary>
+    public void WriteMore(IBufferWriter<byte> writer) => Error = _streamed!.Write(writer);
+
+    /// <summary>Appends the response to <paramref name="writer"/>, or only its start if <see cref="HasMore"/>.
+    /// </summary>
     public void WriteTo(IBufferWriter<byte> writer)
     {
         writer.Write(_head.AsSpan(0, _headBytes));
@@ -93,6 +104,7 @@ public sealed class WatchOutput
         IsProgress = !notice.IsCreated && !notice.IsCanceled;
         _headBytes = writer.Written;
         _events = null;
+        _streamed = null;
         EventCount = 0;
         EncodedBytes = _headBytes;
     }
@@ -105,6 +117,7 @@ public sealed class WatchOutput
         IsProgress = false;
         _headBytes = WriteHead(watchId, revision, isFragment);
         _events = events;
+        _streamed = null;
         _range = range;
 
         int bytes = _headBytes;
@@ -112,6 +125,17 @@ public sealed class WatchOutput
             bytes += pending.Bytes.Length;
         EncodedBytes = bytes;
         EventCount = events.Events[range].Length;
+    }
+
+    internal void SetStreamed(long watchId, long revision, StreamedRevision streamed, long bytesMax)
+    {
+        Error = streamed.Measure(bytesMax);
+        IsProgress = false;
+        _headBytes = WriteHead(watchId, revision, streamed.IsFragment);
+        _events = null;
+        _streamed = streamed;
+        EventCount = streamed.EventCount;
+        EncodedBytes = Error == KvError.None ? _headBytes + (int)streamed.Bytes : 0;
     }
 
     private int WriteHead(long watchId, long revision, bool isFragment)

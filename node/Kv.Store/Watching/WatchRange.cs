@@ -15,6 +15,10 @@ public readonly record struct WatchRange(byte[] Key, byte[] RangeEnd)
     /// <summary>Whether the range cannot contain any key. Such a watch is rejected.</summary>
     public bool IsEmpty => !IsSingleKey && !IsOpenEnded && Key.AsSpan().SequenceCompareTo(RangeEnd) >= 0;
 
+    public bool Contains(ReadOnlySpan<byte> key) => IsSingleKey
+        ? key.SequenceEqual(Key)
+        : key.SequenceCompareTo(Key) >= 0 && (IsOpenEnded || key.SequenceCompareTo(RangeEnd) < 0);
+
     public static WatchRange Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) =>
         new(key.IsEmpty ? FirstKey : key.ToArray(), rangeEnd.ToArray());
 }

@@ -3,11 +3,12 @@ namespace Kv.Store.Watching;
 /// <summary>Builds WatchResponses from a stream's queue. It combines a watcher's pending events up to the response
 /// limits. A revision stays in one response unless the watcher requested fragments, which are cut at the same points as
 /// in etcd.</summary>
-internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput output)
+internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput output, IHistory history)
 {
     private readonly EventList _taken = new();
     private Watcher? _watcher;
     private long _headerRevision;
+    private StreamedRevision? _streamed;
 
     // Indexes into _taken. [_from, _to) was returned last, [_to, _responseEnd) belongs to the remaining fragments of
     // that response, and the rest belongs to later responses.
@@ -41,8 +42,26 @@ internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput outpu
             }
         }
 
-        CutEvents(_watcher!);
+        if (_taken.Events[_to].IsStreamed)
+            CutStreamed(_watcher!);
+        else
+            CutEvents(_watcher!);
         return output;
+    }
+
+    // The placeholder stays the next event until its last fragment has been cut.
+    private void CutStreamed(Watcher watcher)
+    {
+        _from = _to;
+        _streamed ??= new StreamedRevision(history, watcher.Request, _taken.Events[_from].Revision);
+        long bytesMax = watcher.Request.Fragment
+            ? limits.FragmentBytes - output.MeasureHead(watcher.Id, _headerRevision, isFragment: true)
+            : long.MaxValue;
+        output.SetStreamed(watcher.Id, _headerRevision, _streamed, bytesMax);
+        if (_streamed.IsFragment)
+            return;
+        _streamed = null;
+        _responseEnd = ++_to;
     }
 
     private void CutEvents(Watcher watcher)
@@ -65,7 +84,7 @@ internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput outpu
             int next = end;
             while (next < events.Length && events[next].Revision == events[end].Revision)
                 bytes += events[next++].Bytes.Length;
-            if (bytes > limits.ResponseBytesMax && end > _from)
+            if (events[end].IsStreamed || (bytes > limits.ResponseBytesMax && end > _from))
                 break;
             end = next;
         }

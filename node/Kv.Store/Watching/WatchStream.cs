@@ -19,7 +19,7 @@ public sealed class WatchStream
         _limits = limits;
         _onReady = onReady;
         Outbox = new Outbox(limits, total);
-        _cutter = new WatchResponseBuilder(limits, new WatchOutput(identity));
+        _cutter = new WatchResponseBuilder(limits, new WatchOutput(identity), hub.History);
     }
 
     /// <summary>Whether the gRPC service should stop reading requests until more responses have been sent.</summary>

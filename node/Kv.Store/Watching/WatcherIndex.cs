@@ -4,13 +4,18 @@ namespace Kv.Store.Watching;
 
 /// <summary>Finds the watchers of a key, using a hash table for single keys and an interval tree for ranges. Matching
 /// events are staged in the watchers' groups until <see cref="TakeStaged"/>.</summary>
-internal sealed class WatcherIndex(IHistory history)
+internal sealed class WatcherIndex(IHistory history, WatchLimits limits)
 {
+    private const int SmallRevisionBytes = 1024;
+
     private readonly Dictionary<byte[], WatchedRange> _single = new(KeyEquality.Instance);
     private readonly RangeTree _ranges = new();
     private readonly List<WatchedRange> _found = [];
     private List<WatchGroup> _staged = [];
     private List<WatchGroup> _spare = [];
+
+    // Unlike StagedCost, this counts an event that several groups share only once.
+    private long _stagedBytes;
 
     public bool IsEmpty => _single.Count == 0 && _ranges.Count == 0;
 
@@ -69,7 +74,7 @@ internal sealed class WatcherIndex(IHistory history)
         {
             foreach (WatchGroup group in range.Groups)
             {
-                if (!group.Wants(change.IsDelete))
+                if (!group.Wants(change.IsDelete) || group.Streams(change.Revision.Main))
                     continue;
                 byte[] bytes = group.WithPrevious
                     ? withPrevious ??= EventCodec.EncodeWithPrevious(change, history)
@@ -77,6 +82,8 @@ internal sealed class WatcherIndex(IHistory history)
                 Stage(group, new PendingEvent(bytes, change.Revision.Main));
             }
         }
+
+        _stagedBytes += (plain?.Length ?? 0) + (withPrevious?.Length ?? 0);
     }
 
     /// <summary>Returns the groups that have staged events. The caller must clear those events.</summary>
@@ -84,7 +91,7 @@ internal sealed class WatcherIndex(IHistory history)
     {
         (_staged, _spare) = (_spare, _staged);
         _staged.Clear();
-        StagedCost = 0;
+        (StagedCost, _stagedBytes) = (0, 0);
         return _spare;
     }
 
@@ -92,7 +99,9 @@ internal sealed class WatcherIndex(IHistory history)
     {
         if (group.Staged.Count == 0)
             _staged.Add(group);
-        group.Staged.Add(staged);
+        long costMax = _stagedBytes > limits.StagedBytesMax ? SmallRevisionBytes : limits.RevisionBytesMax;
+        group.Stage(staged, limits.RevisionEventsMax, costMax);
+        _stagedBytes += WatchLimits.EventOverheadBytes;
         StagedCost += staged.Cost;
     }
 }

@@ -1,6 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
+using Grpc.Net.Client;
 using Kv.Grpc.Client;
 using Kv.Interop.Tests.Processes;
 using Kv.Testing;
@@ -40,6 +41,8 @@ public sealed class SmallMemoryTests
         for (int count = 0; await TryPutAsync(kv, new PutRequest { Key = Bytes($"{count:d5}{padding}") }); count++)
             Assert.InRange(count, 0, 20_000);
         Assert.True(await node.WaitForOutputAsync("memory is nearly full", Patience));
+        await AssertReportsFullAsync(node, channel);
+        await PutAllAsync(kv, [new PutRequest { Key = Bytes("compact_rev_key"), Value = Bytes("0") }]);
 
         long revision = 0;
         for (int end = 100; end <= 5000; end += 100)
@@ -60,20 +63,66 @@ public sealed class SmallMemoryTests
         using var channel = new ClientChannel(node.Url);
         var kv = new KV.KVClient(channel);
         CancellationToken cancelled = TestContext.Current.CancellationToken;
-        foreach (int[] keys in Enumerable.Range(100_000, 500_000).Chunk(128))
-        {
-            var puts = keys.Select(key => new RequestOp { RequestPut = new PutRequest { Key = Bytes($"{key}") } });
-            await kv.TxnAsync(new TxnRequest { Success = { puts } }, cancellationToken: cancelled);
-        }
+        string prefix = new('x', 2000); // the index stores it once for many keys, but each tombstone has a copy
+        foreach (int[] keys in Enumerable.Range(10_000, 60_000).Chunk(128))
+            await PutAllAsync(kv, keys.Select(key => new PutRequest { Key = Bytes($"{prefix}{key}") }));
 
-        var delete = new DeleteRangeRequest { Key = Bytes("1"), RangeEnd = Bytes("9") };
+        var delete = new DeleteRangeRequest { Key = Bytes("x"), RangeEnd = Bytes("y") };
         var txn = new TxnRequest { Success = { new RequestOp { RequestDeleteRange = delete } } };
         await AssertRejectedAsync(kv.DeleteRangeAsync(delete, cancellationToken: cancelled).ResponseAsync);
         await AssertRejectedAsync(kv.TxnAsync(txn, cancellationToken: cancelled).ResponseAsync);
-        Assert.True(await node.WaitForOutputAsync("\"keys\":500000", Patience));
+        Assert.True(await node.WaitForOutputAsync("\"keys\":60000", Patience));
 
-        delete.RangeEnd = Bytes("15");
-        Assert.Equal(50_000, (await kv.DeleteRangeAsync(delete, cancellationToken: cancelled)).Deleted);
+        delete.RangeEnd = Bytes($"{prefix}2");
+        Assert.Equal(10_000, (await kv.DeleteRangeAsync(delete, cancellationToken: cancelled)).Deleted);
+    }
+
+    [Fact]
+    public async Task A_large_lease_is_revoked_and_its_watcher_gets_every_event()
+    {
+        const int KeyCount = 250_000;
+        using var directory = new TempDirectory();
+        await using NodeProcess node = await StartAsync(directory, heapBytes: 96 << 20);
+        using var channel = new ClientChannel(node.Url, new GrpcChannelOptions { MaxReceiveMessageSize = null });
+        var kv = new KV.KVClient(channel);
+        var leases = new Lease.LeaseClient(channel);
+        CancellationToken cancelled = TestContext.Current.CancellationToken;
+        await leases.LeaseGrantAsync(new LeaseGrantRequest { ID = 7, TTL = 3600 }, cancellationToken: cancelled);
+        foreach (int[] keys in Enumerable.Range(0, KeyCount).Chunk(2000))
+            await PutAllAsync(kv, keys.Select(key => new PutRequest { Key = Bytes($"/worker-{key:d20}"), Lease = 7 }));
+
+        using var watch = new Watch.WatchClient(channel).Watch(deadline: DateTime.UtcNow + Patience);
+        var create = new WatchCreateRequest { Key = Bytes("/"), RangeEnd = Bytes("0"), PrevKv = true };
+        await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create }, cancelled);
+        Assert.True(await watch.ResponseStream.MoveNext(cancelled));
+        await leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 7 }, cancellationToken: cancelled);
+        Assert.True(await watch.ResponseStream.MoveNext(cancelled));
+        Assert.Equal(KeyCount, watch.ResponseStream.Current.Events.Count(deletion => deletion.PrevKv is not null));
+
+        await node.KillAsync();
+        await using NodeProcess again = await StartAsync(directory, heapBytes: 96 << 20);
+        using var next = new ClientChannel(again.Url);
+        var all = new RangeRequest { Key = create.Key, RangeEnd = create.RangeEnd, CountOnly = true };
+        Assert.Equal(0, (await new KV.KVClient(next).RangeAsync(all, cancellationToken: cancelled)).Count);
+    }
+
+    private static async Task PutAllAsync(KV.KVClient kv, IEnumerable<PutRequest> puts) => await kv.TxnAsync(
+        new TxnRequest { Success = { puts.Select(put => new RequestOp { RequestPut = put }) } },
+        deadline: DateTime.UtcNow + Patience);
+
+    // An operator's probes must keep a full member in its Service.
+    private static async Task AssertReportsFullAsync(NodeProcess node, ClientChannel channel)
+    {
+        CancellationToken cancelled = TestContext.Current.CancellationToken;
+        using var http = new HttpClient { BaseAddress = node.Url };
+        using HttpResponseMessage health = await http.GetAsync("/health", cancelled);
+        Assert.Contains("MEMORY FULL", await health.Content.ReadAsStringAsync(cancelled), StringComparison.Ordinal);
+        Assert.Contains("[!]writable", await http.GetStringAsync("/readyz", cancelled), StringComparison.Ordinal);
+        string metrics = await http.GetStringAsync("/metrics", cancelled);
+        Assert.Contains("kv_node_memory_full 1", metrics, StringComparison.Ordinal);
+        StatusResponse status = await new Maintenance.MaintenanceClient(channel)
+            .StatusAsync(new StatusRequest(), cancellationToken: cancelled);
+        Assert.Equal("etcdserver: memory is nearly full, so writes are rejected", Assert.Single(status.Errors));
     }
 
     private static async Task AssertRejectedAsync(Task call) =>
@@ -84,7 +133,7 @@ public sealed class SmallMemoryTests
     private static Task<NodeProcess> StartAsync(TempDirectory directory, long heapBytes) =>
         NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(directory.Path)
         {
-            Extra = ["--unsafe-no-fsync"],
+            Extra = ["--unsafe-no-fsync", "--max-txn-ops=2000"],
             Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = $"{heapBytes:x}" },
         });
 

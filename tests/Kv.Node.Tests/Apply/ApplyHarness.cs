@@ -31,6 +31,8 @@ internal sealed class ApplyHarness : IDisposable
     /// </summary>
     public IMessage? Answer { get; private set; }
 
+    public long AnswerRevision { get; private set; }
+
     public byte[] Encoded { get; private set; } = [];
 
     /// <summary>Applies a request as the next entry, anonymously or as the given user.</summary>
@@ -52,6 +54,7 @@ internal sealed class ApplyHarness : IDisposable
         KvError error = _applier.Apply(++Index, term: 3, entry, reply);
         Store.Backend.SetConsistentIndex(Index, term: 3);
         Answer = reply.Message;
+        AnswerRevision = reply.Revision;
         Encoded = reply.Encoded.ToArray();
         return error;
     }

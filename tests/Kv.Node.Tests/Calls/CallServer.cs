@@ -48,7 +48,7 @@ internal sealed class CallServer : IAsyncDisposable
     private ClientChannel _channel = null!;
     private ulong _round;
 
-    private CallServer(long quotaBytes, TimeSpan answerPatience)
+    private CallServer(long quotaBytes, TimeSpan answerPatience, IHeap heap)
     {
         StoreParts store = World.Store;
         ReplicaView view = Leading();
@@ -57,7 +57,7 @@ internal sealed class CallServer : IAsyncDisposable
         var proposer = new Proposer(_inbox, ids, view, requestBytesMax: 1 << 20);
         var proposals = new ProposalObserver(_metrics.Server.Proposals, _metrics.Requests);
         var log = new RequestProposer(proposer, proposals);
-        var quota = new Quota(store.Backend, store.Alarms, log, ApplyHarness.MemberId, quotaBytes);
+        var quota = new Quota(store, log, ApplyHarness.MemberId, quotaBytes);
         var headers = new ResponseHeaders(ApplyHarness.ClusterId, ApplyHarness.MemberId, view, store.Kv);
         _tokens = new SimpleTokens(Time, TimeSpan.FromMinutes(5));
         _learner = new LearnerRule(ApplyHarness.MemberId, store.Members);
@@ -73,8 +73,8 @@ internal sealed class CallServer : IAsyncDisposable
             _learner,
             new ReadObserver(_metrics, Eventually.Deadline, observation.Log),
             messageBytes: 1 << 20);
-        var guard = new DeletionGuard(new RuntimeHeap(), new CallBudget(new(1, 1, 1), default), Time, observation.Log);
-        var writes = new KvWriteHandler(proposer, gate, quota, store.Kv, guard, reads, txnOpsMax: 128, proposals);
+        var guard = new DeletionGuard(heap, new CallBudget(new(1, 1, 1), default), Time, observation.Log);
+        var writes = new KvWriteHandler(proposer, gate, quota, store, guard, reads, txnOpsMax: 128, proposals);
         Clock = new LeaseExpiryTracker(store.Leases, Time, new LeaseExpiryOptions());
         var leader = new LeaderForwarder(view, store.Members, peers: null!, Time, Eventually.Deadline); // unused
         var proof = new LeadershipProof(view, Time, ElectionTimeout);
@@ -128,9 +128,10 @@ internal sealed class CallServer : IAsyncDisposable
     /// <param name="quotaBytes">The storage quota, or 0 for none.</param>
     /// <param name="answerPatience">How long a client may stall while reading a large response. The default outlasts
     /// any test.</param>
-    public static async Task<CallServer> StartAsync(long quotaBytes = 0, TimeSpan? answerPatience = null)
+    public static async Task<CallServer> StartAsync(
+        long quotaBytes = 0, TimeSpan? answerPatience = null, IHeap? heap = null)
     {
-        var server = new CallServer(quotaBytes, answerPatience ?? Eventually.Deadline);
+        var server = new CallServer(quotaBytes, answerPatience ?? Eventually.Deadline, heap ?? new RuntimeHeap());
         server.Clock.Promote(Term, TimeSpan.Zero);
         await server._server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
         server._channel = new ClientChannel(server.Address);
@@ -149,11 +150,14 @@ internal sealed class CallServer : IAsyncDisposable
     public async Task<ReadBatch> NextUnbegunRoundAsync() => Assert.IsType<ReadBatch>(await NextAsync());
 
     /// <summary>Waits for the next proposal, applies it and returns it.</summary>
-    public async Task<InternalRaftRequest> ApplyNextAsync()
+    /// <param name="meanwhile">Runs after the entry is applied, before its caller is answered.</param>
+    public async Task<InternalRaftRequest> ApplyNextAsync(Action? meanwhile = null)
     {
         Proposal proposal = Assert.IsType<Proposal>(await NextAsync());
         byte[] entry = proposal.Entry.ToArray();
         KvError error = World.ApplyEntry(entry);
+        proposal.Reply.Revision = World.AnswerRevision;
+        meanwhile?.Invoke();
         Assert.True(proposal.TryClaim(proposal.Round));
         proposal.Settle(error, entryMayStillCome: false);
         proposal.Tell();

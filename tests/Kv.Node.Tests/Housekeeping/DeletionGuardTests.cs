@@ -46,11 +46,20 @@ public sealed class DeletionGuardTests
     }
 
     [Fact]
-    public void A_full_heap_takes_some_small_deletions_after_each_compaction()
+    public void A_full_heap_takes_all_small_deletions()
     {
-        (_heap.LiveBytes, _budget.IsMemoryFull) = (850_000_000, true);
-        Assert.Equal(10, CountAdmitted(Small, compactRevision: 1));
-        Assert.Equal(10, CountAdmitted(Small, compactRevision: 2));
+        (_heap.LiveBytes, _budget.IsMemoryFull) = (890_000_000, true);
+        Assert.Equal(20, CountAdmitted(Small));
+    }
+
+    [Fact]
+    public void The_cost_counts_long_keys_after_short_ones()
+    {
+        using var store = new StoreHarness();
+        store.Apply(Some.Txn(Some.Puts(500)));
+        store.Put(new string('z', 100_000));
+
+        Assert.InRange(DeletionCost.DeleteRange(store.Store, Some.Delete("k", "\0").ToByteArray()).Bytes, 1e5, 2e5);
     }
 
     [Fact]
@@ -63,11 +72,11 @@ public sealed class DeletionGuardTests
         var nested = new RequestOp { RequestTxn = new TxnRequest { Success = { Delete("2900", "\0") } } };
         var txn = new TxnRequest { Success = { Delete("1500", "") }, Failure = { Delete("1", "2"), nested } };
 
-        Assert.Equal(new DeletionCost(600, 600 * 412), DeletionCost.Txn(store.Store, txn.ToByteArray()));
+        Assert.Equal(new DeletionCost(600, 600 * 89 / 2), DeletionCost.Txn(store.Store, txn.ToByteArray()));
     }
 
     private static RequestOp Delete(string key, string end) => Some.Op(Some.Delete(key, end));
 
-    private int CountAdmitted(DeletionCost cost, long compactRevision = 0) =>
-        Enumerable.Range(0, 20).Count(_ => _guard.Check(cost, compactRevision) == KvError.None);
+    private int CountAdmitted(DeletionCost cost) =>
+        Enumerable.Range(0, 20).Count(_ => _guard.Check(cost) == KvError.None);
 }

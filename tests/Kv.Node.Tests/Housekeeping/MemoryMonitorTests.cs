@@ -41,6 +41,16 @@ public sealed class MemoryMonitorTests
     }
 
     [Fact]
+    public void A_heap_that_fills_quickly_is_noticed_soon_after_a_collection()
+    {
+        _heap.GarbageBytes = 850 * Megabyte;
+        _monitor.Check();
+        _heap.LiveBytes = 900 * Megabyte;
+        Pass(seconds: 1);
+        Assert.True(_budget.IsMemoryFull);
+    }
+
+    [Fact]
     public void A_full_heap_is_not_collected_all_the_time()
     {
         _heap.LiveBytes = 850 * Megabyte;

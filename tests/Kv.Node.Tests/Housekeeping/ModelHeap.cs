@@ -15,7 +15,7 @@ internal sealed class ModelHeap(ManualTime time) : IHeap
 
     public int Trims { get; private set; }
 
-    public long LimitBytes => 1_000_000_000;
+    public long LimitBytes { get; init; } = 1_000_000_000;
 
     public long UsedBytes => LiveBytes + GarbageBytes;
 

@@ -55,6 +55,19 @@ public sealed class MonitoringEndpointsTests : IDisposable
     }
 
     [Fact]
+    public async Task A_full_member_says_so_but_passes_its_probes()
+    {
+        Assert.Equal(200, (await AskAsync("GET", "/readyz/writable")).Status);
+        _node.WriteError = "full";
+        Assert.Equal(
+            (503, "{\"health\":\"false\",\"reason\":\"MEMORY FULL\"}\n"), Short(await AskAsync("GET", "/health")));
+        Assert.Equal(503, (await AskAsync("GET", "/readyz/writable")).Status);
+        Assert.Equal((200, "[!]writable failed: full\nok\n"), Short(await AskAsync("GET", "/readyz")));
+        foreach (string path in (string[])["/livez", "/health?exclude=NOSPACE", "/health?serializable=true"])
+            Assert.Equal(200, (await AskAsync("GET", path)).Status);
+    }
+
+    [Fact]
     public async Task Health_says_what_is_wrong()
     {
         _node.HasLeader = false;
@@ -194,6 +207,8 @@ public sealed class MonitoringEndpointsTests : IDisposable
         public bool IsLearner { get; set; }
 
         public IReadOnlyList<string> Alarms { get; set; } = [];
+
+        public string? WriteError { get; set; }
 
         public string? ReadError { get; set; }
 

@@ -21,6 +21,8 @@ internal sealed class LockedHistory(MemoryStore store) : IHistory
     public long ReadChanges(long fromRevision, int revisionsMax, int bytesMax, IHistorySink sink) =>
         Locked(() => store.ReadChanges(fromRevision, revisionsMax, bytesMax, sink));
 
+    public void ReadRevision(Revision from, IRevisionSink sink) => Do(() => store.ReadRevision(from, sink));
+
     public bool TryGetAt(ReadOnlySpan<byte> key, long revision, out ReadOnlyMemory<byte> keyValue)
     {
         lock (_gate)

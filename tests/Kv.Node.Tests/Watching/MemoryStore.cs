@@ -128,6 +128,15 @@ internal sealed class MemoryStore : IHistory
         return end;
     }
 
+    public void ReadRevision(Revision from, IRevisionSink sink)
+    {
+        foreach (Change change in _changes.Where(each => each.Revision.Main == from.Main && each.Revision >= from))
+        {
+            if (sink.Wants(change.Key.Span, change.IsDelete) && !sink.TryAdd(change))
+                return;
+        }
+    }
+
     public bool TryGetAt(ReadOnlySpan<byte> key, long revision, out ReadOnlyMemory<byte> keyValue)
     {
         keyValue = default;

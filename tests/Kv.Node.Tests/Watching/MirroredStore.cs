@@ -45,6 +45,8 @@ internal sealed class MirroredStore(int seed) : IHistory, IChangeSink, IDisposab
         return Store.ReadChanges(fromRevision, revisionsMax, bytesMax, sink);
     }
 
+    public void ReadRevision(Revision from, IRevisionSink sink) => Store.ReadRevision(from, sink);
+
     public bool TryGetAt(ReadOnlySpan<byte> key, long revision, out ReadOnlyMemory<byte> keyValue) =>
         Store.TryGetAt(key, revision, out keyValue);
 

@@ -26,6 +26,8 @@ internal sealed class WatchClient
 
         _buffer.ResetWrittenCount();
         output.WriteTo(_buffer);
+        while (output.HasMore)
+            output.WriteMore(_buffer);
         Assert.Equal(output.EncodedBytes, _buffer.WrittenCount);
         WatchResponse response = WatchResponse.Parser.ParseFrom(_buffer.WrittenSpan);
         Assert.Equal(output.EventCount, response.Events.Count);

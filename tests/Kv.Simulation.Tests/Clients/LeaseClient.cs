@@ -9,7 +9,7 @@ using Request = Kv.Testing.Linearizability.Request;
 namespace Kv.Simulation.Tests.Clients;
 
 /// <summary>A client that repeatedly grants a lease, attaches keys, renews it for a while, and then revokes it or lets
-/// it expire. The keys must be deleted by the time the lease's end is acknowledged.</summary>
+/// it expire. A revocation must delete the keys at the revision in its response.</summary>
 internal sealed class LeaseClient
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
@@ -147,10 +147,18 @@ internal sealed class LeaseClient
     }
 
     // After a timeout or connection failure, the client pauses and continues from its current state.
-    private void Ask(InternalRaftRequest request, Action<KvError, long> answered) =>
+    private void Ask(InternalRaftRequest request, Action<KvError, long> answered)
+    {
+        long called = _world.Now.Ticks;
         _link.Call<(KvError Error, long Revision)>(
             (process, reply) => process.Edge.Serve(request, (error, revision) => reply((error, revision))),
-            answer => answered(answer.Error, answer.Revision),
+            answer =>
+            {
+                if (answer.Error == KvError.None)
+                    _history.Acknowledge(_number, answer.Revision, called, _world.Now.Ticks);
+                answered(answer.Error, answer.Revision);
+            },
             () => _world.After(Pause, Use),
             () => _world.After(Pause, Use));
+    }
 }

@@ -39,7 +39,7 @@ internal sealed class SimulatedServices(MemberProcess process, AssembledMember m
     public void Serve(InternalRaftRequest request, Action<KvError, long> reply)
     {
         request.Header = new RequestHeader { ID = member.Proposer.NextId() };
-        Propose(request.ToByteArray(), (error, _) => reply(error, Store.CurrentRevision));
+        Propose(request.ToByteArray(), (error, applied) => reply(error, applied.Revision));
     }
 
     /// <summary>Renews a lease. The reply is the TTL, zero if the lease does not exist, or null if the client should
