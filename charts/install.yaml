@@ -76,6 +76,9 @@ spec:
     - jsonPath: ".metadata.creationTimestamp"
       name: Age
       type: date
+    - jsonPath: ".status.observedAt"
+      name: Observed
+      type: date
     - jsonPath: ".status.message"
       name: Message
       priority: 1
@@ -214,7 +217,7 @@ spec:
                     - message: spec.bootstrap.fromEtcd.endpoints must contain at least one URL
                       rule: size(self.endpoints) > 0
                   fromSnapshot:
-                    description: Restores the new cluster from a snapshot. Cannot be changed later.
+                    description: Restores the new cluster from a snapshot. Cannot be changed once the cluster has formed.
                     type: object
                     properties:
                       bumpRevision:
@@ -299,8 +302,8 @@ spec:
                 x-kubernetes-validations:
                 - message: "set exactly one source in spec.bootstrap: fromSnapshot or fromEtcd"
                   rule: "has(self.fromSnapshot) != has(self.fromEtcd)"
-                - message: "spec.bootstrap.fromSnapshot cannot be changed: it is used only when the cluster is created"
-                  rule: "has(self.fromSnapshot) == has(oldSelf.fromSnapshot) && (!has(self.fromSnapshot) || self.fromSnapshot == oldSelf.fromSnapshot)"
+                - message: spec.bootstrap cannot be changed from one kind of source to the other
+                  rule: has(self.fromSnapshot) == has(oldSelf.fromSnapshot)
               clientService:
                 description: Settings of the Service that clients connect to. The Service has the same name as the cluster.
                 type: object
@@ -1161,6 +1164,8 @@ spec:
               rule: has(self.bootstrap) == has(oldSelf.bootstrap)
           status:
             type: object
+            default:
+              observedGeneration: 0
             properties:
               adoption:
                 description: Progress of adopting the etcd cluster given in spec.bootstrap.fromEtcd.
@@ -1378,6 +1383,10 @@ spec:
                 description: Number that the next new member gets in its name. Numbers are never reused.
                 type: integer
                 format: int32
+              observedAt:
+                description: Time when the operator last confirmed this status. It is renewed every five minutes, so an older time means that the status may be out of date.
+                type: string
+                format: date-time
               observedGeneration:
                 description: The metadata.generation that this status is based on.
                 type: integer
@@ -1459,6 +1468,10 @@ spec:
                   current:
                     description: Name of the KvSnapshot in progress.
                     type: string
+                  destinationCheckedAt:
+                    description: Time when the destination was last checked for the snapshots of an earlier cluster.
+                    type: string
+                    format: date-time
                   lastRun:
                     description: Scheduled time of the most recently started snapshot.
                     type: string
@@ -1516,6 +1529,8 @@ spec:
           rule: "self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')"
         - message: "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(oldSelf.spec) || !has(self.spec) || (has(oldSelf.status.adoption) && !has(oldSelf.status.adoption.adoptedAt) && (!has(oldSelf.status.members) || oldSelf.status.members.all(m, has(m.phase) && m.phase != 'Ready'))) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))"
+        - message: "spec.bootstrap.fromSnapshot cannot be changed: the cluster has already formed"
+          rule: "!has(oldSelf.status) || !(has(oldSelf.status.clusterId) || has(oldSelf.status.recovery)) || !has(oldSelf.spec) || !has(oldSelf.spec.bootstrap) || !has(oldSelf.spec.bootstrap.fromSnapshot) || !has(self.spec) || !has(self.spec.bootstrap) || !has(self.spec.bootstrap.fromSnapshot) || self.spec.bootstrap.fromSnapshot == oldSelf.spec.bootstrap.fromSnapshot"
         - message: spec.storage.size needs a unit, as in 10Gi
           rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || !self.spec.storage.size.matches('[0-9]$')"
         - message: spec.storage.quota needs a unit, as in 2Gi
@@ -1707,13 +1722,18 @@ spec:
               rule: "self.cluster == oldSelf.cluster && self.destination == oldSelf.destination"
           status:
             type: object
+            default:
+              observedGeneration: 0
             properties:
+              clusterId:
+                description: ID of the cluster that the snapshot was taken of, in hexadecimal.
+                type: string
               completedAt:
                 description: Time when the snapshot succeeded or failed.
                 type: string
                 format: date-time
               conditions:
-                description: Conditions of the snapshot. Ready is true once the snapshot is stored and verified.
+                description: Conditions of the snapshot. Ready is true once the snapshot is stored and verified. Stalled is true if it has failed.
                 type: array
                 maxItems: 16
                 items:
@@ -1744,9 +1764,19 @@ spec:
               message:
                 description: Details of the current phase, such as what the snapshot is waiting for or why it failed.
                 type: string
+              observedGeneration:
+                description: The metadata.generation that this status is based on.
+                type: integer
+                format: int64
+              owner:
+                description: For a restored KvSnapshot, the UID of the KvSnapshot that wrote the file.
+                type: string
               phase:
                 description: "Phase of the snapshot: Pending, Running, Verifying, Done or Failed."
                 type: string
+              restored:
+                description: True if this KvSnapshot was restored or copied, and refers to a file that an earlier one wrote.
+                type: boolean
               revision:
                 description: Revision of the key-value store at which the snapshot was taken.
                 type: integer
@@ -2171,6 +2201,13 @@ spec:
             - weight: 100
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: "kv-operator"
+                    app.kubernetes.io/instance: "kv-operator"
+            - weight: 50
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: "kv-operator"

@@ -34,6 +34,9 @@ spec:
     - jsonPath: ".metadata.creationTimestamp"
       name: Age
       type: date
+    - jsonPath: ".status.observedAt"
+      name: Observed
+      type: date
     - jsonPath: ".status.message"
       name: Message
       priority: 1
@@ -172,7 +175,7 @@ spec:
                     - message: spec.bootstrap.fromEtcd.endpoints must contain at least one URL
                       rule: size(self.endpoints) > 0
                   fromSnapshot:
-                    description: Restores the new cluster from a snapshot. Cannot be changed later.
+                    description: Restores the new cluster from a snapshot. Cannot be changed once the cluster has formed.
                     type: object
                     properties:
                       bumpRevision:
@@ -257,8 +260,8 @@ spec:
                 x-kubernetes-validations:
                 - message: "set exactly one source in spec.bootstrap: fromSnapshot or fromEtcd"
                   rule: "has(self.fromSnapshot) != has(self.fromEtcd)"
-                - message: "spec.bootstrap.fromSnapshot cannot be changed: it is used only when the cluster is created"
-                  rule: "has(self.fromSnapshot) == has(oldSelf.fromSnapshot) && (!has(self.fromSnapshot) || self.fromSnapshot == oldSelf.fromSnapshot)"
+                - message: spec.bootstrap cannot be changed from one kind of source to the other
+                  rule: has(self.fromSnapshot) == has(oldSelf.fromSnapshot)
               clientService:
                 description: Settings of the Service that clients connect to. The Service has the same name as the cluster.
                 type: object
@@ -1119,6 +1122,8 @@ spec:
               rule: has(self.bootstrap) == has(oldSelf.bootstrap)
           status:
             type: object
+            default:
+              observedGeneration: 0
             properties:
               adoption:
                 description: Progress of adopting the etcd cluster given in spec.bootstrap.fromEtcd.
@@ -1336,6 +1341,10 @@ spec:
                 description: Number that the next new member gets in its name. Numbers are never reused.
                 type: integer
                 format: int32
+              observedAt:
+                description: Time when the operator last confirmed this status. It is renewed every five minutes, so an older time means that the status may be out of date.
+                type: string
+                format: date-time
               observedGeneration:
                 description: The metadata.generation that this status is based on.
                 type: integer
@@ -1417,6 +1426,10 @@ spec:
                   current:
                     description: Name of the KvSnapshot in progress.
                     type: string
+                  destinationCheckedAt:
+                    description: Time when the destination was last checked for the snapshots of an earlier cluster.
+                    type: string
+                    format: date-time
                   lastRun:
                     description: Scheduled time of the most recently started snapshot.
                     type: string
@@ -1474,6 +1487,8 @@ spec:
           rule: "self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')"
         - message: "spec.storage.storageClassName cannot be changed: existing volumes cannot move to another StorageClass"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(oldSelf.spec) || !has(self.spec) || (has(oldSelf.status.adoption) && !has(oldSelf.status.adoption.adoptedAt) && (!has(oldSelf.status.members) || oldSelf.status.members.all(m, has(m.phase) && m.phase != 'Ready'))) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))"
+        - message: "spec.bootstrap.fromSnapshot cannot be changed: the cluster has already formed"
+          rule: "!has(oldSelf.status) || !(has(oldSelf.status.clusterId) || has(oldSelf.status.recovery)) || !has(oldSelf.spec) || !has(oldSelf.spec.bootstrap) || !has(oldSelf.spec.bootstrap.fromSnapshot) || !has(self.spec) || !has(self.spec.bootstrap) || !has(self.spec.bootstrap.fromSnapshot) || self.spec.bootstrap.fromSnapshot == oldSelf.spec.bootstrap.fromSnapshot"
         - message: spec.storage.size needs a unit, as in 10Gi
           rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || !self.spec.storage.size.matches('[0-9]$')"
         - message: spec.storage.quota needs a unit, as in 2Gi

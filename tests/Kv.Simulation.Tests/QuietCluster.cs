@@ -6,6 +6,7 @@ using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
 using Kv.Storage.Log;
 using Kv.Store;
+using Cluster = Kv.Simulation.Tests.Hosts.Cluster;
 
 namespace Kv.Simulation.Tests;
 

@@ -122,7 +122,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
         }
 
         bool isVerbose = request.Query("verbose").Count > 0;
-        string full = checks == ReadyChecks && node.WriteError is { } error ? $"[!]{Writable} failed: {error}\n" : "";
+        string full = checks == ReadyChecks && node.WriteError is { } cause ? $"[!]{Writable} failed: {cause}\n" : "";
         return PlainResponse.Of(200, PlainResponse.Text, $"{(isVerbose ? lines : warning)}{full}ok\n")
             .With("X-Content-Type-Options", "nosniff");
     }

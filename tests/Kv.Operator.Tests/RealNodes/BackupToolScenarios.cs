@@ -104,14 +104,14 @@ public sealed class RestoredSnapshotScenarios : BackupToolScenario
         await UntilNoneAsync<V1Pod>($"{Names.Cluster}=store");
         await UntilNoneAsync<V1Service>($"{Names.Cluster}=store");
         await using ScenarioCluster second = await CreateScheduledAsync(to, VolumeRetention.Delete);
-        await Site.Client.CreateAsync(BackupTool.CopyOf(manual));
-        await Site.Client.CreateAsync(BackupTool.CopyOf(scheduled, hasRecord: false));
+        await Site.Client.CreateAsync(SnapshotCopies.CopyOf(manual));
+        await Site.Client.CreateAsync(SnapshotCopies.CopyOf(scheduled, hasRecord: false));
         await using ScenarioCluster heir =
             await CreateAsync(1, spec => spec.Bootstrap = new() { FromSnapshot = new() { Name = "manual" } });
         Site.Operator.Start();
 
         foreach (V1KvSnapshot before in new[] { manual, scheduled })
-            Assert.Equal(BackupTool.FactsOf(before), BackupTool.FactsOf(await Site.UntilOverAsync(before.Name())));
+            Assert.Equal(SnapshotCopies.FactsOf(before), SnapshotCopies.FactsOf(await Site.UntilOverAsync(before.Name())));
         await MustServeKeyAsync(heir);
         await UntilScheduledAsync(second);
 

@@ -32,7 +32,7 @@ public sealed class RestoredSnapshotTests : IDisposable
         Restore(hasRecord, uid: "u-2");
         await _world.StepAsync();
 
-        Assert.Equal(before.Select(BackupTool.FactsOf), _world.Snapshots.Select(BackupTool.FactsOf));
+        Assert.Equal(before.Select(SnapshotCopies.FactsOf), _world.Snapshots.Select(SnapshotCopies.FactsOf));
         Assert.Equal(3, _world.Written.Count);
         Assert.Equal("Recent", _world.ConditionOf("BackupReady")!.Reason);
 
@@ -97,7 +97,7 @@ public sealed class RestoredSnapshotTests : IDisposable
         _world.Api.Remove<V1KvCluster>("demo");
         await _world.StepAsync();
 
-        Assert.Equal(BackupTool.FactsOf(before), BackupTool.FactsOf(_world.Only));
+        Assert.Equal(SnapshotCopies.FactsOf(before), SnapshotCopies.FactsOf(_world.Only));
         Assert.Equal(before.Status.CompletedAt, _world.Only.Status.CompletedAt);
         Assert.NotNull(_world.Only.Status.ClusterId);
         Assert.Empty(_world.Api.All<V1Job>());
@@ -154,7 +154,7 @@ public sealed class RestoredSnapshotTests : IDisposable
         await _world.StepAsync(1);
         V1Job job = Assert.Single(_world.Api.All<V1Job>());
         Restore(hasRecord: true);
-        _world.Api.Add(new V1Job { Metadata = BackupTool.CopyOf(job.Metadata), Spec = job.Spec });
+        _world.Api.Add(new V1Job { Metadata = SnapshotCopies.CopyOf(job.Metadata), Spec = job.Spec });
         _world.AreJobsStuck = false;
 
         await _world.StepAsync();
@@ -186,7 +186,7 @@ public sealed class RestoredSnapshotTests : IDisposable
     public async Task A_forced_replace_keeps_the_file_and_a_later_deletion_removes_it()
     {
         await TakeAsync();
-        V1KvSnapshot copy = BackupTool.CopyOf(_world.Only);
+        V1KvSnapshot copy = SnapshotCopies.CopyOf(_world.Only);
         _world.Delete("one");
         _world.Api.Add(copy);
         await _world.StepAsync();
@@ -249,7 +249,7 @@ public sealed class RestoredSnapshotTests : IDisposable
     private void Restore(bool hasRecord, string? uid = null)
     {
         foreach (V1KvSnapshot snapshot in _world.Snapshots)
-            _world.Api.Add(BackupTool.CopyOf(snapshot, hasRecord));
+            _world.Api.Add(SnapshotCopies.CopyOf(snapshot, hasRecord));
         foreach (V1Job job in _world.Api.All<V1Job>())
             _world.Api.Remove<V1Job>(job.Name());
         if (uid is not null)

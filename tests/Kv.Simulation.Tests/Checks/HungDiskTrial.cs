@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
 using Kv.Store;
+using Cluster = Kv.Simulation.Tests.Hosts.Cluster;
 
 namespace Kv.Simulation.Tests.Checks;
 

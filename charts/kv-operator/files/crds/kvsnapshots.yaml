@@ -172,13 +172,18 @@ spec:
               rule: "self.cluster == oldSelf.cluster && self.destination == oldSelf.destination"
           status:
             type: object
+            default:
+              observedGeneration: 0
             properties:
+              clusterId:
+                description: ID of the cluster that the snapshot was taken of, in hexadecimal.
+                type: string
               completedAt:
                 description: Time when the snapshot succeeded or failed.
                 type: string
                 format: date-time
               conditions:
-                description: Conditions of the snapshot. Ready is true once the snapshot is stored and verified.
+                description: Conditions of the snapshot. Ready is true once the snapshot is stored and verified. Stalled is true if it has failed.
                 type: array
                 maxItems: 16
                 items:
@@ -209,9 +214,19 @@ spec:
               message:
                 description: Details of the current phase, such as what the snapshot is waiting for or why it failed.
                 type: string
+              observedGeneration:
+                description: The metadata.generation that this status is based on.
+                type: integer
+                format: int64
+              owner:
+                description: For a restored KvSnapshot, the UID of the KvSnapshot that wrote the file.
+                type: string
               phase:
                 description: "Phase of the snapshot: Pending, Running, Verifying, Done or Failed."
                 type: string
+              restored:
+                description: True if this KvSnapshot was restored or copied, and refers to a file that an earlier one wrote.
+                type: boolean
               revision:
                 description: Revision of the key-value store at which the snapshot was taken.
                 type: integer

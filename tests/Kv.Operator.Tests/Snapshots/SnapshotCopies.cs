@@ -7,7 +7,7 @@ namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>Copies objects as Velero restores them: with labels and annotations, but without a UID, an owner or a
 /// status.</summary>
-internal static class BackupTool
+internal static class SnapshotCopies
 {
     /// <param name="hasRecord">False for an object as earlier releases wrote it.</param>
     public static V1KvSnapshot CopyOf(V1KvSnapshot snapshot, bool hasRecord = true)
