@@ -41,6 +41,13 @@ public static class PodName
         return "";
     }
 
+    /// <summary>Whether the URL names another pod. Stale DNS leads to whichever pod has the address now, which may be a
+    /// copy of the member.</summary>
+    internal static bool Contradicts(string pod, Uri url) =>
+        pod.Split('.') is [string host, _, string space, ..]
+        && url.Host.Split('.') is [string wantedHost, _, string wantedSpace, "svc", ..]
+        && (host != wantedHost || space != wantedSpace);
+
     /// <summary>Whether the URL's host is the pod's name, with or without the parts that a search domain adds.
     /// </summary>
     internal static bool IsHostOf(string pod, Uri url)

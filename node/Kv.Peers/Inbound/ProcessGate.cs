@@ -42,6 +42,8 @@ internal sealed class ProcessGate(IPeerMember member, PeerTransport transport, I
     {
         call.ResponseHeaders[PeerHeaders.From] = member.Id.ToString();
         call.ResponseHeaders[PeerHeaders.Process] = transport.Process;
+        if (transport.Options.Pod.Length > 0)
+            call.ResponseHeaders[PeerHeaders.Pod] = transport.Options.Pod;
         if (call.Path == "/members")
         {
             call.ResponseHeaders[PeerHeaders.ConfirmedProcesses] = PeerHeaders.ToText(

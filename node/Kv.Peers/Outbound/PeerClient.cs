@@ -189,6 +189,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
             cluster.Value,
             PeerHeaders.TryParseId(PeerHeaders.Read(response, PeerHeaders.From), out NodeId member) ? member : null,
             PeerHeaders.Read(response, PeerHeaders.Process),
+            PeerHeaders.Read(response, PeerHeaders.Pod),
             ParseMembers(body),
             PeerHeaders.ParseConfirmed(PeerHeaders.Read(response, PeerHeaders.ConfirmedProcesses)));
     }

@@ -10,5 +10,6 @@ internal sealed record PeerIdentity(
     ulong ClusterId,
     NodeId? Member,
     string Process,
+    string Pod,
     IReadOnlyList<ClusterMember> Members,
     IReadOnlyDictionary<NodeId, string> Confirmed);

@@ -88,6 +88,7 @@ internal sealed class ProcessLookup(PeerScope claimed, string process, bool isLi
         {
             PeerIdentity found = await transport.Lookups.GetIdentityAsync(url, transport.Http.Process, patience.Token);
             return found.ClusterId == transport.Member.ClusterId && (found.Member ?? member) == member
+                && !PodName.Contradicts(found.Pod, url)
                 ? new Answer(found, "")
                 : new Answer(null, $"{PeerUrl.ToText(url)} belongs to another member");
         }

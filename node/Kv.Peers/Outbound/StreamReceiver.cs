@@ -83,6 +83,9 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
     private async Task DialAndReceiveAsync(Uri url, CancellationToken stop)
     {
         using HttpResponseMessage response = await DialAsync(url, stop);
+        string pod = PeerHeaders.Read(response, PeerHeaders.Pod);
+        if (peer.Options.VerifiesProcesses && PodName.Contradicts(pod, url))
+            throw new HttpRequestException($"the address now belongs to the pod {pod}");
         if (!peer.Guard.TryOpenStream(PeerHeaders.Read(response, PeerHeaders.Process)))
         {
             peer.Urls.Avoid(url);

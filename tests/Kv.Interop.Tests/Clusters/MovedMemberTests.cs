@@ -30,7 +30,7 @@ public sealed class MovedMemberTests
         await cluster.MustAgreeAsync();
     }
 
-    /// <summary>Until the update, the member cannot be told from a copy.</summary>
+    /// <summary>Until the update, the member looks like a copy.</summary>
     [Fact]
     public async Task A_member_that_moves_before_its_update_joins_once_it_is_updated()
     {

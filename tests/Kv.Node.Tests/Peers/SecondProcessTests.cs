@@ -181,6 +181,15 @@ public sealed class SecondProcessTests
     public void Only_the_kubelet_names_a_pod(string first, string second, string name) =>
         Assert.Equal(name, PodName.Find([first, second, "10.0.0.7\ts-0.s-peers.a.svc.cluster.local\ts-0"]));
 
+    [Theory]
+    [InlineData("s-0.s-peers.drill.svc.cluster.local", "s-0.s-peers.a.svc.cluster.local", true)]
+    [InlineData("c-0.c-peers.a.svc.cluster.local", "s-0.s-peers.a.svc", true)]
+    [InlineData("s-0.s-peers.a.svc.cluster.local", "s-0.s-peers.a.svc", false)]
+    [InlineData("s-0.s-peers.a.svc.cluster.local", "service-of-s-0.a.svc.cluster.local", false)]
+    [InlineData("", "s-0.s-peers.a.svc", false)]
+    public void A_pod_that_answers_at_the_name_of_another_is_not_the_member(string pod, string host, bool isOther) =>
+        Assert.Equal(isOther, PodName.Contradicts(pod, new Uri($"http://{host}:2380")));
+
     private static async Task<HttpStatusCode> AskAsync(PeerNode node, string process, string route = "POST /leases")
     {
         string[] parts = route.Split(' ');
