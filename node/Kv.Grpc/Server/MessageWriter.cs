@@ -12,6 +12,7 @@ namespace Kv.Grpc;
 public sealed class MessageWriter : IBufferWriter<byte>
 {
     private const int ChunkBytes = 512;
+    private const int CompressedBytesMax = 1024 * 1024;
     private const long Undeclared = -1;
 
     private PipeWriter? _pipe;
@@ -56,9 +57,11 @@ public sealed class MessageWriter : IBufferWriter<byte>
     public void DeclareLength(long bytes)
     {
         Invariant.Require(Length == 0 && bytes is >= 0 and <= uint.MaxValue);
-        if (_compresses)
+        if (_compresses && bytes <= CompressedBytesMax)
             return; // the prefix needs the compressed length, which is not known yet
 
+        // Compression buffers the whole message. gRPC allows any message of a compressed call to be uncompressed.
+        _compresses = false;
         _ = GetMemory();
         MessageFrame.WritePrefix(_prefix.Span, isCompressed: false, (uint)bytes);
         _declared = bytes;
@@ -90,11 +93,9 @@ public sealed class MessageWriter : IBufferWriter<byte>
     {
         _pipe = pipe;
         _patience = patience;
-        _compresses = compresses;
+        _staging = compresses ? new ArrayBufferWriter<byte>() : null;
         HasSent = false;
         Clear();
-        if (compresses)
-            _staging = new ArrayBufferWriter<byte>();
     }
 
     /// <summary>Completes the message and commits it to the pipe. Returns its uncompressed length.</summary>
@@ -199,5 +200,6 @@ public sealed class MessageWriter : IBufferWriter<byte>
         _used = 0;
         _taken = 0;
         _declared = Undeclared;
+        _compresses = _staging is not null;
     }
 }

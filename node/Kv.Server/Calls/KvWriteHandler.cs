@@ -60,7 +60,7 @@ internal sealed class KvWriteHandler(
         if (error == KvError.None)
             error = unknown;
         return error == KvError.None
-            ? AdmitAsync(DeletionCost.DeleteRange(store.Kv, body), entry, _deletes, call, reply)
+            ? AdmitAsync(DeletionCost.DeleteRange(store.Kv, body, deletions.SmallBytes), entry, _deletes, call, reply)
             : RefuseAsync(error);
     }
 
@@ -79,7 +79,7 @@ internal sealed class KvWriteHandler(
             return reads.TxnAsync(body, call, reply); // identifies the caller again, after the read index
         error = unknown == KvError.None ? quota.CheckTxn(body.Span) : unknown;
         return error == KvError.None
-            ? AdmitAsync(DeletionCost.Txn(store.Kv, body.Span), entry, _txns, call, reply)
+            ? AdmitAsync(DeletionCost.Txn(store.Kv, body.Span, deletions.SmallBytes), entry, _txns, call, reply)
             : RefuseAsync(error);
     }
 
@@ -87,12 +87,12 @@ internal sealed class KvWriteHandler(
         DeletionCost cost, byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply) =>
         deletions.IsSmall(cost)
             ? ProposeAsync(entry, times, call, reply)
-            : AdmitLargeAsync(cost, entry, times, call, reply);
+            : AdmitLargeAsync(entry, times, call, reply);
 
-    // Only a caller with permission may reserve memory. This member may not have applied a recent grant yet, so it
-    // catches up before it denies the request.
+    // Only a caller with permission may have all keys measured, and reserve memory. This member may not have applied a
+    // recent grant yet, so it catches up before it denies the request.
     private async ValueTask<Status> AdmitLargeAsync(
-        DeletionCost cost, byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply)
+        byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply)
     {
         KvError error = CheckPermissions(entry);
         if (error != KvError.None)
@@ -102,10 +102,16 @@ internal sealed class KvWriteHandler(
         }
 
         if (error == KvError.None)
-            error = deletions.Check(cost);
+            error = deletions.Check(Measure(entry, isTxn: times == _txns));
         return error == KvError.None
             ? await ProposeAsync(entry, times, call, reply, mayPark: false)
             : GrpcErrors.ToStatus(error);
+    }
+
+    private DeletionCost Measure(byte[] entry, bool isTxn)
+    {
+        ReadOnlySpan<byte> body = entry.AsSpan(LoggedRequest.BodyRangeOf(entry));
+        return isTxn ? DeletionCost.Txn(store.Kv, body) : DeletionCost.DeleteRange(store.Kv, body);
     }
 
     private KvError CheckPermissions(byte[] entry) =>

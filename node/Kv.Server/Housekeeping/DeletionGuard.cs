@@ -23,9 +23,11 @@ internal sealed class DeletionGuard(IHeap heap, CallBudget budget, TimeProvider 
     private bool _hasCollected;
     private bool _hasLogged;
 
+    public long SmallBytes => heap.LimitBytes / SmallPart;
+
     /// <summary>Small deletions are always admitted, so that a full member can be emptied. They cannot pile up, because
     /// the apply thread waits for the database file when its batch is full.</summary>
-    public bool IsSmall(DeletionCost cost) => cost.Bytes <= heap.LimitBytes / SmallPart;
+    public bool IsSmall(DeletionCost cost) => cost.Bytes <= SmallBytes;
 
     public KvError Check(DeletionCost cost)
     {

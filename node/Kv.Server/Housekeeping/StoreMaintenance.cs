@@ -27,11 +27,14 @@ internal sealed class StoreMaintenance(
     // defragmentation.
     private static readonly TimeSpan ReadersTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>The page file's storage version. Empty for etcd versions before 3.6, which do not record it.</summary>
+    /// <summary>The page file's storage version. Empty for etcd versions before 3.6, which do not record it. Earlier
+    /// releases of kv-node did not record it either when the cluster version rose.</summary>
     public string StorageVersion =>
         store.Backend.TryGet(StoreBucket.Meta, "storageVersion"u8, out byte[] version)
             ? Encoding.ASCII.GetString(version)
-            : "";
+            : Version.TryParse(store.Members.Version, out Version? cluster) && cluster >= new Version(3, 6)
+                ? cluster.ToString(3)
+                : "";
 
     /// <summary>Waits until everything applied so far is committed to the page file.</summary>
     public Task CommitAsync()

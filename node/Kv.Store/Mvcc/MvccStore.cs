@@ -12,9 +12,6 @@ namespace Kv.Store;
 /// <see cref="KeySpace"/> explains the synchronization.</para></summary>
 public sealed class MvccStore : IHistory
 {
-    /// <summary>The maximum array size, minus room for a response's framing.</summary>
-    internal const long AnswerBytesLimit = int.MaxValue - (64 << 10);
-
     private readonly KeySpace _space;
     private readonly ILeaseAttachments _leases;
     private readonly StoreWriter _writer;
@@ -51,7 +48,7 @@ public sealed class MvccStore : IHistory
     public long AnswerBytesMax
     {
         get => _space.AnswerBytesMax;
-        set => _space.AnswerBytesMax = Math.Min(value, AnswerBytesLimit);
+        set => _space.AnswerBytesMax = Math.Min(value, AnswerSize.BytesMax);
     }
 
     public StoreCounts Counts => _writer.Counts;
@@ -79,14 +76,15 @@ public sealed class MvccStore : IHistory
     }
 
     /// <summary>Counts the live keys in a range, and adds up their lengths. Thread-safe.</summary>
-    public (long Count, long KeyBytes) MeasureKeys(KeyRange range)
+    /// <param name="countMax">Counting may stop once the count is higher.</param>
+    public (long Count, long KeyBytes) MeasureKeys(KeyRange range, long countMax)
     {
         if (range.IsSingle)
             return (1, range.Key.Length);
 
         (long count, long keyBytes) = (0, 0);
         var scan = new IndexScan(range);
-        while (!scan.IsDone)
+        while (!scan.IsDone && count <= countMax)
         {
             lock (_space.Gate)
             {

@@ -38,7 +38,7 @@ internal sealed class StreamedRevision(IHistory history, WatchCreate request, lo
         history.ReadRevision(new Revision(revision, _next), this);
         if (history.CompactRevision > revision || EventCount == 0)
             return KvError.WatchInterrupted;
-        return Bytes > MvccStore.AnswerBytesLimit ? KvError.AnswerTooLarge : KvError.None;
+        return Bytes > AnswerSize.BytesMax ? KvError.AnswerTooLarge : KvError.None;
     }
 
     /// <summary>Writes the next piece of the measured response.</summary>

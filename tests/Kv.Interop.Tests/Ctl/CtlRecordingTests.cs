@@ -19,8 +19,8 @@ public sealed class CtlRecordingTests
 
     // A 3.5 server does not send the status and hash fields that commands 4 to 9 print.
     [Fact]
-    public Task With_etcd_every_command_matches_that_its_version_allows() =>
-        ReplayAsync(NodeProgram.Etcd35, excluded: [4, 5, 6, 7, 8, 9, SnapshotStatus, .. RecordedExclusions.OfEtcd35.Keys]);
+    public Task With_etcd_every_command_matches_that_its_version_allows() => ReplayAsync(
+        NodeProgram.Etcd35, excluded: [4, 5, 6, 7, 8, 9, SnapshotStatus, .. RecordedExclusions.OfEtcd35.Keys]);
 
     private static async Task ReplayAsync(NodeProgram program, int[] excluded)
     {

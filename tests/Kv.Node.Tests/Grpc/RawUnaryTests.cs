@@ -78,6 +78,18 @@ public sealed class RawUnaryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_large_answer_is_not_buffered_for_compression()
+    {
+        HttpRequestMessage request = Wire.Request(_server, NotesServer.RawPath, Wire.Frame([RawEcho.Declared]));
+        request.Headers.Add("grpc-encoding", "gzip");
+
+        using HttpResponseMessage response = await _http.SendAsync(request);
+
+        Assert.Equal(["gzip"], response.Headers.GetValues("grpc-encoding"));
+        Assert.Equal([0, 0, 0x80, 0, 0], (await response.Content.ReadAsByteArrayAsync())[..5]);
+    }
+
+    [Fact]
     public async Task A_response_that_violates_its_declared_length_is_reset()
     {
         await Assert.ThrowsAnyAsync<HttpRequestException>(() => CallAsync([RawEcho.BreakPromise]));

@@ -73,6 +73,7 @@ public sealed class DeletionGuardTests
         var txn = new TxnRequest { Success = { Delete("1500", "") }, Failure = { Delete("1", "2"), nested } };
 
         Assert.Equal(new DeletionCost(600, 600 * 89 / 2), DeletionCost.Txn(store.Store, txn.ToByteArray()));
+        Assert.InRange(DeletionCost.Txn(store.Store, txn.ToByteArray(), bytesMax: 100).Keys, 3, 599);
     }
 
     private static RequestOp Delete(string key, string end) => Some.Op(Some.Delete(key, end));

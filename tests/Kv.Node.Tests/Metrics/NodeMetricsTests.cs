@@ -165,6 +165,7 @@ public sealed class NodeMetricsTests
         metrics.Requests.CountClient(isStream: false, "3.7");
         metrics.Health.CountCheck("readyz", "non_learner", isGood: true);
         metrics.Health.CountScrape(200);
+        metrics.StoreLimits.Refused.With("leases");
         MakeEverySeries(new PeerObserver(new NodeId(1), metrics.Peers), new NodeId(2));
     }
 
