@@ -45,7 +45,8 @@ public sealed class DiskActivity
     }
 }
 
-/// <summary>The calls on one file or directory, which are made by one thread at a time.</summary>
+/// <summary>The calls on one file or directory, which are made by one thread at a time. Only a sync may
+/// run beside the others.</summary>
 public sealed class DiskCalls : IDisposable
 {
     public const string Sync = "sync";
@@ -53,6 +54,7 @@ public sealed class DiskCalls : IDisposable
     private readonly DiskActivity _activity;
     private readonly string _path;
     private volatile string? _name;
+    private volatile bool _isSyncing;
     private long _syncs;
     private long _sampledSyncs; // only the sampling thread uses this field and the next
     private int _samples;
@@ -66,22 +68,31 @@ public sealed class DiskCalls : IDisposable
     /// <summary>Marks the start of a call. Dispose the result when the call returns.</summary>
     public DiskCall Begin(string name)
     {
-        _name = name;
-        return new DiskCall(this);
+        bool isSync = ReferenceEquals(name, Sync);
+        if (isSync)
+            _isSyncing = true;
+        else
+            _name = name;
+        return new DiskCall(this, isSync);
     }
 
     public void Dispose() => _activity.Forget(this);
 
-    internal void End()
+    internal void End(bool isSync)
     {
-        if (ReferenceEquals(_name, Sync))
-            Volatile.Write(ref _syncs, _syncs + 1);
-        _name = null;
+        if (!isSync)
+        {
+            _name = null;
+            return;
+        }
+
+        Volatile.Write(ref _syncs, _syncs + 1);
+        _isSyncing = false;
     }
 
     internal BlockedCall? Sample()
     {
-        string? name = _name;
+        string? name = _isSyncing ? Sync : _name;
         long syncs = Volatile.Read(ref _syncs);
         if (name is null || syncs != _sampledSyncs)
             _samples = 0;
@@ -94,7 +105,7 @@ public sealed class DiskCalls : IDisposable
 }
 
 /// <summary>A call that is in progress until it is disposed.</summary>
-public readonly struct DiskCall(DiskCalls calls) : IDisposable
+public readonly struct DiskCall(DiskCalls calls, bool isSync) : IDisposable
 {
-    public void Dispose() => calls.End();
+    public void Dispose() => calls.End(isSync);
 }

@@ -1,6 +1,6 @@
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Simulation.Tests.Checks;
+using Kv.Simulation.Tests.Faults;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Store;
 using Kv.Testing;

@@ -1,4 +1,3 @@
-using Kv.Simulation.Tests.Checks;
 using Kv.Simulation.Tests.Clients;
 using Kv.Simulation.Tests.Faults;
 using Kv.Simulation.Tests.Hosts;

@@ -40,7 +40,7 @@ internal sealed record SimulationPlan
     /// <summary>Whether two membership changes are requested at once.</summary>
     public bool ChangesTwoAtOnce { get; init; }
 
-    /// <summary>Whether the run starts with a <see cref="Checks.HungDiskTrial"/>.</summary>
+    /// <summary>Whether the run starts with a <see cref="HungDiskTrial"/>.</summary>
     public bool HangsLeader { get; init; }
 
     public required bool HasLeases { get; init; }

@@ -76,8 +76,11 @@ internal static class ClusterJoin
         long start = Stopwatch.GetTimestamp();
         do
         {
+            bool hadList = last is not null;
             if (await PeerClient.TryEachUrlAsync(urls, RequestTimeout, AskAsync, cancelled) is { } found)
                 return found;
+            if (!hadList && last is not null)
+                start = Stopwatch.GetTimestamp();
         }
         while (urls.Length > 0 && await PauseAsync(start, last is null ? JoinPatience : AdditionPatience, cancelled));
         return last ?? throw new BootstrapException(

@@ -204,8 +204,9 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     {
         MembershipStore members = member.Store.Members;
         var versions = new MemberVersions(member.MemberId, configuration.Member.AnnouncedVersion, members, peers);
+        string highest = configuration.Member.ClusterVersionMax;
         var monitor = new VersionMonitor(
-            versions, configuration.Member.ClusterVersionMax, members, replicated.View, services.Log, TimeProvider.System);
+            versions, highest, members, replicated.View, services.Log, TimeProvider.System);
         var downgrades = new DowngradeMonitor(
             versions,
             members,

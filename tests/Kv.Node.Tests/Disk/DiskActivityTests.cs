@@ -21,6 +21,19 @@ public sealed class DiskActivityTests
             Assert.Equal(1, activity.Sample()?.Samples);
     }
 
+    [Fact]
+    public void A_write_that_completes_does_not_hide_a_sync_beside_it()
+    {
+        var activity = new DiskActivity();
+        using DiskCalls calls = activity.Track("/f");
+        using DiskCall sync = calls.Begin(DiskCalls.Sync);
+        activity.Sample();
+
+        calls.Begin("write").Dispose();
+
+        Assert.Equal(new BlockedCall("sync", "/f", 2), activity.Sample());
+    }
+
     [Theory]
     [InlineData("write")]
     [InlineData("sync")]

@@ -14,7 +14,7 @@ namespace Kv.Node.Tests.Disk;
 public sealed partial class SharedDirectoryTests : IDisposable
 {
     private const int Nobody = 65534;
-    private const UnixFileMode Search = UnixFileMode.UserExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode Search = (UnixFileMode)0x49; // 0111
     private const UnixFileMode Everything = (UnixFileMode)0x1FF; // 0777
 
     private static readonly LogMetadata Member = new(NodeId: 1, ClusterId: 2);

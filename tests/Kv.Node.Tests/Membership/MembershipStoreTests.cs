@@ -103,10 +103,10 @@ public sealed class MembershipStoreTests : IDisposable
     [InlineData("3.7.0", "3.5.0", null)] // 3.5 records no storage version
     [InlineData("3.6.0", "3.5.0", null)]
     [InlineData("3.6.0", "3.6.0", "3.6.0")]
-    [InlineData("3.6.0", "3.7.0", "3.6.0")]
+    [InlineData("3.6.0", "3.7.0", "3.7.0")]
     [InlineData(null, "3.5.0", null)]
-    [InlineData(null, "3.7.0", null)]
-    public void The_storage_version_is_lowered_with_the_cluster_version(string? before, string version, string? after)
+    [InlineData(null, "3.7.0", "3.7.0")]
+    public void The_storage_version_follows_the_cluster_version(string? before, string version, string? after)
     {
         if (before is not null)
             _disk.Backend.Put(StoreBucket.Meta, "storageVersion"u8, Encoding.ASCII.GetBytes(before));

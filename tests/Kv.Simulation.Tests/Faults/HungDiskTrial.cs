@@ -4,7 +4,7 @@ using Kv.Simulation.Tests.World;
 using Kv.Store;
 using Cluster = Kv.Simulation.Tests.Hosts.Cluster;
 
-namespace Kv.Simulation.Tests.Checks;
+namespace Kv.Simulation.Tests.Faults;
 
 /// <summary>Hangs the disk of the leader of an otherwise healthy cluster. Another member must lead within 10 s. Leases
 /// that are granted during the hang must be renewed and must expire, and the stalled member must not lead again.
@@ -38,7 +38,9 @@ internal sealed class HungDiskTrial(SimulatedWorld world, Cluster cluster)
         Grant(healthy, LongLease, LongSeconds);
 
         Require(() => Leader is { } leader && leader != stalled, Patience, "no other member took the lead");
-        Require(() => healthy.Member.Store.Leases.Exists(ShortLease), Look * 5, "a lease was not granted");
+
+        // The short lease was requested first, and may have expired already.
+        Require(() => healthy.Member.Store.Leases.Exists(LongLease), Look * 5, "a lease was not granted");
         Require(
             () => !healthy.Member.Store.Leases.Exists(ShortLease),
             TimeSpan.FromSeconds(ShortSeconds) + ExpirySlack,
