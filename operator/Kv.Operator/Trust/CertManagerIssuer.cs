@@ -60,19 +60,22 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         return string.IsNullOrEmpty(said) ? "" : $" ({said.TrimEnd('.')})";
     }
 
-    /// <summary>Keeps a name with a space if it was ever issued, because it may be an etcd user. A request that the
-    /// issuer has never granted gets the host name instead.</summary>
+    /// <summary>Changes to the host name only if the issuer has refused the usual name and never issued it, because a
+    /// common name may be an etcd user.</summary>
     private async Task<string> ChooseNameAsync(
         ClusterLayout layout, string secret, CommonName subject, V1Certificate? there, CancellationToken stop)
     {
         if (subject.Usual == subject.AsHostName || there?.Spec.CommonName == subject.AsHostName)
             return subject.AsHostName;
-        if (there?.Spec.CommonName == subject.Usual && layout.Cluster.Status?.ClusterId is not null)
+        bool isRefused = there?.Status.Conditions?.Any(each => each is { Type: "Issuing", Status: "False" } &&
+            each.Message?.Contains(subject.Usual, StringComparison.Ordinal) == true) == true;
+        if (there is not null && !isRefused)
             return subject.Usual;
 
         // The Secret outlives a deleted cluster, whose volumes and users may be resumed.
-        V1Secret? issued = await client.GetAsync<V1Secret>(secret, layout.Namespace, stop);
-        return NameIn(issued) == subject.Usual ? subject.Usual : subject.AsHostName;
+        string? issued = NameIn(await client.GetAsync<V1Secret>(secret, layout.Namespace, stop));
+        bool mayChange = isRefused && issued is null && !layout.Users.Contains(subject.AsHostName);
+        return mayChange || issued == subject.AsHostName ? subject.AsHostName : subject.Usual;
     }
 
     private static string? NameIn(V1Secret? secret)

@@ -4,8 +4,8 @@ namespace Kv.Operator.Trust;
 
 /// <summary>The common name of a certificate. It is also the holder's etcd user, so it must not change once issued.
 /// </summary>
-/// <param name="Usual">The name from the operator's CA. Its space keeps it apart from every user in the spec.</param>
-/// <param name="AsHostName">The name for a new certificate from cert-manager. Vault's roles accept only host names by
+/// <param name="Usual">Its space keeps it apart from every user in the spec.</param>
+/// <param name="AsHostName">The name for an issuer that refuses the usual one. Vault's roles accept only host names by
 /// default.</param>
 internal sealed record CommonName(string Usual, string AsHostName)
 {

@@ -18,23 +18,30 @@ public sealed class IssuedNamesTests : IDisposable
     public void Dispose() => _api.Dispose();
 
     [Theory]
-    [InlineData(null, null, false, "demo-member")] // a new cluster
-    [InlineData("demo member", null, false, "demo-member")] // the issuer refused the name
-    [InlineData("demo member", "demo member", false, "demo member")]
-    [InlineData("demo member", null, true, "demo member")] // the Secret was deleted
-    [InlineData(null, "demo member", false, "demo member")] // a deleted cluster is applied again
-    [InlineData(null, "demo-member", true, "demo-member")]
-    [InlineData("demo-member", "demo member", true, "demo-member")] // the owner edited the Certificate
-    public async Task Cert_manager_is_asked_for_a_host_name_unless_another_name_is_in_use(
-        string? asked, string? issued, bool hasFormed, string expected)
+    [InlineData(null, null, "", "demo member")] // a new cluster
+    [InlineData("demo member", null, "common name demo member not allowed by this role", "demo-member")]
+    [InlineData("demo member", null, "permission denied", "demo member")]
+    [InlineData("demo member", "demo member", "common name demo member not allowed by this role", "demo member")]
+    [InlineData(null, "demo member", "", "demo member")] // a deleted cluster is applied again
+    [InlineData(null, "demo-member", "", "demo-member")]
+    [InlineData("demo-member", "demo member", "", "demo-member")] // the owner edited the Certificate
+    public async Task Cert_manager_is_asked_for_a_host_name_only_if_the_issuer_has_always_refused_the_usual_name(
+        string? asked, string? issued, string refusal, string expected)
     {
         ClusterLayout layout = Layout(new TlsSpec
         {
             Client = new() { Issuer = CertificateIssuer.CertManager, IssuerRef = new() { Name = "vault" } },
         });
-        layout.Cluster.Status = new KvClusterStatus { ClusterId = hasFormed ? "1" : null };
         if (asked is not null)
-            _api.Add(new V1Certificate { Metadata = layout.OwnedMetadata(Secret), Spec = { CommonName = asked } });
+        {
+            _api.Add(new V1Certificate
+            {
+                Metadata = layout.OwnedMetadata(Secret),
+                Spec = { CommonName = asked },
+                Status = { Conditions = [new() { Type = "Issuing", Status = "False", Message = refusal }] },
+            });
+        }
+
         if (issued is not null)
         {
             TestCertificate leaf = new TestAuthority().Issue(issued);
@@ -54,7 +61,7 @@ public sealed class IssuedNamesTests : IDisposable
         Exception? fault = await Record.ExceptionAsync(() => PrepareAsync(layout));
 
         Assert.Equal(issued is null ? typeof(CertificatePendingException) : null, fault?.GetType());
-        Assert.Equal([expected, "demo-user"], _api.All<V1Certificate>().Select(each => each.Spec.CommonName));
+        Assert.Equal([expected, "demo user"], _api.All<V1Certificate>().Select(each => each.Spec.CommonName));
     }
 
     [Fact]
