@@ -7,9 +7,9 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Computes the ForeignBackups condition of a cluster that started empty. Such a cluster may stand in for a
-/// lost one, as when a GitOps tool applies its manifest again. Every snapshot in its folder that is older than the
-/// KvCluster is then another cluster's.</summary>
+/// <summary>Computes the ForeignBackups condition of a cluster that started empty or from copied volumes. Such a
+/// cluster may stand in for a lost one, as when a GitOps tool applies its manifest again, or run beside its original.
+/// Every snapshot in its folder that is older than the KvCluster is then another cluster's.</summary>
 internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider clock)
 {
     public const string ConditionType = "ForeignBackups";
@@ -24,13 +24,22 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     public static V1Condition? ConditionOf(V1KvCluster cluster) =>
         cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == ConditionType);
 
-    /// <summary>Whether the schedule's current destination has yet to be checked.</summary>
-    public static bool IsUndecided(ClusterLayout layout) =>
-        layout.Spec is { Snapshots: { } schedule, Bootstrap: null } &&
-        (ConditionOf(layout.Cluster) is { } known
-            ? known.Message?.StartsWith(PlaceOf(schedule), StringComparison.Ordinal) != true
-            : layout.Cluster.Status?.Snapshots?.LastSuccess is null && layout.Cluster.Status?.LastRecovery is null &&
-                SnapshotLineage.WasFormedBy(layout, layout.Uid));
+    /// <summary>Whether the schedule's current destination has yet to be checked. A failed check is repeated before
+    /// each run.</summary>
+    public static bool IsUndecided(ClusterLayout layout)
+    {
+        if (layout.Spec.Snapshots is not { } schedule || layout.Cluster.Status is not { ClusterId: not null } status)
+            return false;
+        if (ConditionOf(layout.Cluster) is { } known)
+        {
+            return known.Message?.StartsWith(PlaceOf(schedule), StringComparison.Ordinal) != true ||
+                (known.Status == "Unknown" && status.Snapshots?.DestinationCheckedAt < status.Snapshots?.LastRun);
+        }
+
+        return status is { Snapshots: null or { LastSuccess: null }, LastRecovery: null } &&
+            (status.CopiedAt is not null ||
+                (layout.Spec.Bootstrap is null && SnapshotLineage.WasFormedBy(layout, layout.Uid)));
+    }
 
     public async Task<DestinationCheck> CheckAsync(ClusterLayout layout, CancellationToken stop)
     {
@@ -98,14 +107,20 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             : null;
     }
 
-    private DestinationCheck Found(V1KvCluster cluster, Listing listing) => Say(
-        cluster,
-        "True",
-        "Found",
-        "holds snapshots of an earlier cluster with this name, but this cluster did not start from them. The newest " +
-        $"of {listing.Count} is {listing.Location}, from {listing.Time:u}. To get that data back, create a KvCluster " +
-        "with spec.bootstrap.fromSnapshot. The files are kept, and this cluster's scheduled snapshots go to the " +
-        $"subfolder {cluster.Status.ClusterId}.");
+    private DestinationCheck Found(V1KvCluster cluster, Listing listing)
+    {
+        string newest = $"The newest of {listing.Count} is {listing.Location}, from {listing.Time:u}.";
+        string finding = cluster.Status.CopiedAt is null
+            ? "holds snapshots of an earlier cluster with this name, but this cluster did not start from them. " +
+                $"{newest} To get that data back, create a KvCluster with spec.bootstrap.fromSnapshot."
+            : $"holds snapshots from before this cluster was started from copied volumes. {newest}";
+        return Say(
+            cluster,
+            "True",
+            "Found",
+            $"{finding} The files are kept, and this cluster's scheduled snapshots go to the subfolder " +
+            $"{cluster.Status.ClusterId}.");
+    }
 
     private DestinationCheck Failed(V1KvCluster cluster, string cause) =>
         ConditionOf(cluster) is { Status: "True", Message: { } message } known &&

@@ -64,7 +64,8 @@ public sealed class ScheduleReconciler(
             await DeleteAsync(cluster, expired, "SnapshotExpired", text, stop);
         }
 
-        return check.Recheck ?? plan.Recheck;
+        bool mustCheckAgain = isToBeMade && check.Condition?.Status == "Unknown";
+        return check.Recheck ?? (mustCheckAgain ? TimeSpan.FromSeconds(1) : plan.Recheck);
     }
 
     /// <summary>Filters out snapshots in use by a restore. Checks all clusters in the namespace, because any of them

@@ -25,9 +25,9 @@ internal static class SnapshotLineage
             ? uid == cluster.Uid()
             : snapshot.Status?.Restored != true && snapshot.Status?.StartedAt >= cluster.CreationTimestamp();
 
-        // A recovery from a snapshot changes the ID, but continues the cluster's history.
+        // A recovery from a snapshot or from copied volumes changes the ID, but continues the cluster's history.
         if (snapshot.Status?.ClusterId is { } taken && cluster.Status?.ClusterId is { } id)
-            return taken == id || (isSameObject && cluster.Status.LastRecovery is not null);
+            return taken == id || (isSameObject && cluster.Status is not { LastRecovery: null, CopiedAt: null });
         return isSameObject || (uid is not null && WasFormedBy(layout, uid));
     }
 

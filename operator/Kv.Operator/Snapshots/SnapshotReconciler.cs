@@ -230,13 +230,14 @@ public sealed class SnapshotReconciler(
         await _writer.WriteAsync(snapshot, status, stop);
     }
 
-    /// <summary>Keeps a scheduled snapshot out of a folder that holds another cluster's backups, where it would be the
+    /// <summary>Keeps an automatic snapshot out of a folder that holds another cluster's backups, where it would be the
     /// newest file. Earlier snapshots show the choice if the cluster's status was lost.</summary>
     /// <returns>Null for the usual location.</returns>
     private async Task<string?> SeparateLocationAsync(
         V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
     {
-        if (snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not { } name || snapshot.Status?.StartedAt is not null)
+        string? name = snapshot.GetLabel(SnapshotNames.ScheduleLabel) ?? snapshot.GetLabel(SnapshotNames.UpgradeLabel);
+        if (name is null || snapshot.Status?.StartedAt is not null)
             return null;
         string id = layout.Cluster.Status.ClusterId!;
         bool isSeparate = ForeignBackups.ConditionOf(layout.Cluster)?.Status == "True" ||

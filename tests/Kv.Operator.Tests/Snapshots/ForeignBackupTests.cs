@@ -81,6 +81,32 @@ public sealed class ForeignBackupTests : IAsyncLifetime
         Assert.Null(Condition);
     }
 
+    [Fact]
+    public async Task A_failed_check_is_repeated_before_the_next_run()
+    {
+        _world.HasEarlierImage = true;
+        StartEmpty(areObjectsLeft: false);
+        await _world.StepAsync();
+        _world.HasEarlierImage = false;
+
+        await _world.HoursAsync(1);
+
+        Assert.Contains($"/{_world.Cluster.Status.ClusterId}/", _world.Written[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_copy_keeps_its_snapshots_apart_from_its_originals_even_with_a_bootstrap()
+    {
+        StartEmpty(areObjectsLeft: false);
+        _world.Api.Change<V1KvCluster>("demo", cluster =>
+            (cluster.Spec.Bootstrap, cluster.Status.CopiedAt) = (Disasters.Begin("daily"), DateTime.UnixEpoch));
+
+        await _world.HoursAsync(1);
+
+        Assert.Contains("started from copied volumes", Condition!.Message, StringComparison.Ordinal);
+        Assert.Contains($"/{_world.Cluster.Status.ClusterId}/", _world.Written[^1], StringComparison.Ordinal);
+    }
+
     public async ValueTask InitializeAsync()
     {
         _world.AddSecret();
