@@ -1252,6 +1252,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              copiedAt:
+                description: Time when the cluster started from copied volumes, with a new ID.
+                type: string
+                format: date-time
               dataVersion:
                 description: Lowest storage version that the members report. Empty if no member has reported one.
                 type: string
@@ -1921,6 +1925,7 @@ rules:
     - create
     - update
     - patch
+    - delete
   - apiGroups:
     - ""
     resources:
@@ -1931,6 +1936,7 @@ rules:
     - watch
     - create
     - patch
+    - delete
   - apiGroups:
     - ""
     resources:
@@ -1952,6 +1958,7 @@ rules:
     - get
     - create
     - patch
+    - delete
   - apiGroups:
     - policy
     resources:

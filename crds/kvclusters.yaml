@@ -1210,6 +1210,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              copiedAt:
+                description: Time when the cluster started from copied volumes, with a new ID.
+                type: string
+                format: date-time
               dataVersion:
                 description: Lowest storage version that the members report. Empty if no member has reported one.
                 type: string

@@ -1,5 +1,6 @@
 # The operator's RBAC rules. The templates split them into Roles and ClusterRoles, and the tests run it with them.
 # The operator writes with patch. Earlier versions use update, and still run with these rules during an upgrade.
+# It deletes no Secret, Service or Certificate. OpenShift requires that verb to give a restored object its owner.
 - { apiGroups: [kvoperator.io], resources: [kvclusters], verbs: [get, list, watch, create, update, patch] }
 - { apiGroups: [kvoperator.io], resources: [kvclusters/status], verbs: [update, patch] }
 - { apiGroups: [kvoperator.io], resources: [kvclusters/finalizers], verbs: [update] }
@@ -8,13 +9,13 @@
 - { apiGroups: [kvoperator.io], resources: [kvsnapshots/finalizers], verbs: [update] }
 - { apiGroups: [batch], resources: [jobs], verbs: [get, list, watch, create, delete] }
 - { apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [get, list, watch, create, update, patch, delete] }
-- { apiGroups: [""], resources: [secrets], verbs: [get, create, update, patch] }
-- { apiGroups: [""], resources: [services], verbs: [get, list, watch, create, patch] }
+- { apiGroups: [""], resources: [secrets], verbs: [get, create, update, patch, delete] }
+- { apiGroups: [""], resources: [services], verbs: [get, list, watch, create, patch, delete] }
 - { apiGroups: [""], resources: [nodes], verbs: [get, list] }
 - { apiGroups: [""], resources: [persistentvolumes], verbs: [get] }
 - { apiGroups: [""], resources: [events], verbs: [list] }
 - { apiGroups: [events.k8s.io], resources: [events], verbs: [create, patch] }
-- { apiGroups: [cert-manager.io], resources: [certificates], verbs: [get, create, patch] }
+- { apiGroups: [cert-manager.io], resources: [certificates], verbs: [get, create, patch, delete] }
 - { apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, watch, create, patch, delete] }
 - { apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, create, patch, delete] }
 - { apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [get, list] }

@@ -82,6 +82,9 @@ public sealed class KvClusterStatus : ApiModel
         "detect unexpected membership changes.")]
     public string? MembersBeforeRoll { get; set; }
 
+    [Description("Time when the cluster started from copied volumes, with a new ID.")]
+    public DateTime? CopiedAt { get; set; }
+
     [Description("Time when the operator last compacted the key history because a database was full.")]
     public DateTime? CompactedAt { get; set; }
 

@@ -304,6 +304,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             MembersSeen = members is null ? "" : SeenIn(members),
             StoreBytes = status.DbSize,
             StoreInUseBytes = status.DbSizeInUse,
+            IsMemoryFull = status.Errors.Any(error => error.Contains("memory is nearly", StringComparison.Ordinal)),
             Version = status.Version,
             ClusterVersion = clusterVersion,
             DataVersion = status.StorageVersion,

@@ -41,8 +41,10 @@ public sealed record ClaimHome(string Claim, string Uid, string Volume, string K
         Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8));
 
     /// <summary>Whether both describe the very same storage, even if the claim was created again.</summary>
-    public bool HasSameStorage(ClaimHome other) =>
-        Claim == other.Claim && (Uid == other.Uid || (Volume == other.Volume && Kubernetes == other.Kubernetes));
+    /// <param name="mayReuseNames">Whether the claim comes from a tool that gives a new disk the old volume's name.
+    /// </param>
+    public bool HasSameStorage(ClaimHome other, bool mayReuseNames) => Claim == other.Claim &&
+        (Uid == other.Uid || (!mayReuseNames && Volume == other.Volume && Kubernetes == other.Kubernetes));
 
     public override string ToString() =>
         $"claim={Claim} uid={Uid} volume={Volume} kubernetes={Kubernetes} bootstrap={Bootstrap}";

@@ -65,6 +65,7 @@ public static class InspectionPod
             Term = (ulong?)result["term"] ?? 0,
             Index = (ulong?)result["index"] ?? 0,
             Voters = (int?)result["voters"] ?? 0,
+            IsLearner = (bool?)result["isLearner"] ?? false,
             HasOwnAddress = result["peerUrls"]?.AsArray()
                 .Any(url => layout.MemberAt((string?)url ?? "") == member) == true,
         };

@@ -58,7 +58,8 @@ public static class VolumePreparation
     }
 
     /// <summary>Turns the copied data of another cluster's member into that of a new cluster's first member.</summary>
-    public static void Detach(V1Pod pod, ClusterLayout layout, string member) => Add(
+    /// <param name="claimUid">Makes the ID new even if the same KvCluster formed the cluster that was copied.</param>
+    public static void Detach(V1Pod pod, ClusterLayout layout, string member, string claimUid) => Add(
         pod,
         "detach",
         [
@@ -66,7 +67,7 @@ public static class VolumePreparation
             "detach",
             $"--data-dir={MemberPod.DataDirectory}",
             $"--name={member}",
-            $"--initial-cluster-token={layout.Uid}",
+            $"--initial-cluster-token={layout.Uid}-{claimUid}",
             $"--initial-advertise-peer-urls={layout.PeerUrlOf(member)}",
         ]);
 

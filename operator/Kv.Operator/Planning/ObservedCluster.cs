@@ -118,6 +118,9 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
 
     public long StoreInUseBytes { get; init; }
 
+    /// <summary>Whether the member rejects writes for lack of memory.</summary>
+    public bool IsMemoryFull { get; init; }
+
     public string Version { get; init; } = "";
 
     /// <summary>The cluster version; empty if not reported.</summary>

@@ -39,6 +39,8 @@ public sealed record VolumeContents
 
     public int Voters { get; init; }
 
+    public bool IsLearner { get; init; }
+
     /// <summary>Whether the member's peer URL in the data is the one that it would get here.</summary>
     public bool HasOwnAddress { get; init; }
 }

@@ -122,9 +122,10 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         bool isServing = isReady && create.Start != PodStart.Survive;
         V1Pod pod = MemberPod.Build(layout, create.Member, create.Start, create.InitialCluster, isServing);
         Spread.Avoid(pod, create.Avoids);
-        bool isCopy = seen.Observed.Volumes.Any(volume => volume.Member == create.Member && volume.IsChosenCopy);
-        if (create.Start == PodStart.FormCluster && isCopy)
-            VolumePreparation.Detach(pod, layout, create.Member);
+        ObservedVolume? copy =
+            seen.Observed.Volumes.FirstOrDefault(volume => volume.Member == create.Member && volume.IsChosenCopy);
+        if (create.Start == PodStart.FormCluster && copy is not null)
+            VolumePreparation.Detach(pod, layout, create.Member, copy.Uid);
         else if (create.Start == PodStart.FormCluster && seen.Snapshot is { } source)
             VolumePreparation.Restore(pod, layout, create.Member, source);
         if (create.Start == PodStart.Survive && seen.Observed.Record.Recovery is { } recovery)

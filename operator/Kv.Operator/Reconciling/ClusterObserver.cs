@@ -32,8 +32,7 @@ public sealed class ClusterObserver(
         List<V1Pod> pods = [.. await objects.PodsOfAsync(layout.Namespace, layout.Name, stop)];
         List<V1PersistentVolumeClaim> volumes =
             [.. await objects.VolumesOfAsync(layout.Namespace, layout.Name, stop)];
-        if (objects is LiveObjects && record is { ClusterId: 0, Members: [], Recovery: null } && !wanted.IsDeleting)
-            await AddCopiesAsync(layout, volumes, stop);
+        await AddCopiesAsync(layout, wanted, record, volumes, stop);
         await AddForeignAsync(layout, record, pods, volumes, stop);
 
         // Members of a cluster being deleted are not queried: deletion must not depend on them.
@@ -57,9 +56,6 @@ public sealed class ClusterObserver(
                 .Select(volume => stranded.Contains(volume.Member) ? volume with { IsLost = true } : volume),
         ];
         bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < wanted.VolumeBytes);
-        string? storageClass =
-            volumes.Select(claim => claim.Spec.StorageClassName).FirstOrDefault(each => each is not null);
-
         (RestoreSource? snapshot, string? problem) =
             await new SnapshotFinder(client).FindAsync(layout, record, wanted.Recovery, stop);
         podsFound = [.. podsFound.Select(pod => RestoreCorrection.Apply(pod, pods, layout, snapshot))];
@@ -73,7 +69,7 @@ public sealed class ClusterObserver(
             Members = members,
             Answers = CountObservations(reports, memory),
             Alarms = await AlarmsAsync(endpoints, reports, stop),
-            CanVolumesGrow = mustGrow && (await objects.CanGrowAsync(storageClass, stop) ?? true),
+            CanVolumesGrow = mustGrow && (await objects.CanGrowAsync(ClassOf(volumes), stop) ?? true),
             ResizeRefusal = memory.ResizeRefusal(wanted.VolumeBytes, clock),
             Source = source?.Observed,
             LeaderMoveFailures = memory.LeaderMoveFailures,
@@ -189,8 +185,16 @@ public sealed class ClusterObserver(
     /// <summary>Finds claims with the members' names before a cluster forms. A copy from a cluster of another name has
     /// that cluster's labels.</summary>
     private async Task AddCopiesAsync(
-        ClusterLayout layout, List<V1PersistentVolumeClaim> volumes, CancellationToken stop)
+        ClusterLayout layout,
+        DesiredCluster wanted,
+        ClusterRecord record,
+        List<V1PersistentVolumeClaim> volumes,
+        CancellationToken stop)
     {
+        // Without a choice in the spec, the cached pass plans an action, so a live pass follows.
+        bool mustLook = objects is LiveObjects || wanted.TakesCopies || wanted.ResumeFrom != 0;
+        if (!mustLook || wanted.IsDeleting || record is not { ClusterId: 0, Members: [], Recovery: null })
+            return;
         IList<V1PersistentVolumeClaim> all =
             await client.ListAsync<V1PersistentVolumeClaim>(layout.Namespace, cancellationToken: stop);
         volumes.AddRange(all.Where(claim => layout.IsMemberClaim(claim.Name()) &&
@@ -296,6 +300,9 @@ public sealed class ClusterObserver(
             }),
         ];
     }
+
+    private static string? ClassOf(List<V1PersistentVolumeClaim> claims) =>
+        claims.Select(claim => claim.Spec.StorageClassName).FirstOrDefault(each => each is not null);
 
     private static string MemberOf(V1PersistentVolumeClaim claim)
     {

@@ -36,7 +36,9 @@ internal static class RestoredState
 
         ClaimHome here = ClaimHome.Of(layout, claim);
         ClaimHome? home = ClaimHome.Read(claim);
-        if (!read.IsOurs && layout.Spec.Storage.ResumeFrom == StorageSpec.Copy && home?.HasSameStorage(here) != true)
+        bool isFromVelero = claim.GetLabel(VeleroLabel) is not null;
+        bool isAtHome = home?.HasSameStorage(here, mayReuseNames: isFromVelero) == true;
+        if (!read.IsOurs && layout.Spec.Storage.ResumeFrom == StorageSpec.Copy && !isAtHome)
             return AsCopy(read) with { MarkedFor = UnknownCluster };
         if (home is null)
         {
@@ -44,7 +46,7 @@ internal static class RestoredState
             return read with
             {
                 Origin = isKnown ? VolumeOrigin.Here : VolumeOrigin.Unknown,
-                IsRestoredWithSpec = !read.IsRetained && claim.GetLabel(VeleroLabel) is not null,
+                IsRestoredWithSpec = !read.IsRetained && isFromVelero,
             };
         }
 
@@ -52,7 +54,7 @@ internal static class RestoredState
         {
             IsRestoredWithSpec = !read.IsRetained && home.Uid != here.Uid && home.Bootstrap == here.Bootstrap,
         };
-        if (home.HasSameStorage(here))
+        if (isAtHome)
             return read;
 
         // In a cluster that has formed, the copy stays its member's volume, so that the member is replaced.

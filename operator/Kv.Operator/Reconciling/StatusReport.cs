@@ -26,6 +26,8 @@ public static class StatusReport
         status.ObservedGeneration = layout.Cluster.Generation();
         status.ObservedUid = layout.Uid;
         status.ObservedAt ??= seen.Observed.Now.UtcDateTime;
+        if (seen.Observed.Volumes.Any(volume => volume.IsChosenCopy))
+            status.CopiedAt ??= seen.Observed.Now.UtcDateTime;
         status.Replicas = scene.StayingCount;
         status.ReadyReplicas = scene.Members.Count(
             member => (member.IsHealthy || step.IsLockedOut) && member.Pod?.ReadySince is not null);

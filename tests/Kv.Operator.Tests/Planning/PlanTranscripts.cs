@@ -247,6 +247,7 @@ public sealed class PlanTranscripts
         DataVersion = command.Text("data", ""),
         StoreBytes = (long)command.Number("store", 100),
         StoreInUseBytes = (long)command.Number("used", 100),
+        IsMemoryFull = command.Has("memory-full"),
     });
 
     private string Plan()

@@ -111,7 +111,11 @@ public sealed class RestoredSnapshotScenarios : BackupToolScenario
         Site.Operator.Start();
 
         foreach (V1KvSnapshot before in new[] { manual, scheduled })
-            Assert.Equal(SnapshotCopies.FactsOf(before), SnapshotCopies.FactsOf(await Site.UntilOverAsync(before.Name())));
+        {
+            V1KvSnapshot after = await Site.UntilOverAsync(before.Name());
+            Assert.Equal(SnapshotCopies.FactsOf(before), SnapshotCopies.FactsOf(after));
+        }
+
         await MustServeKeyAsync(heir);
         await UntilScheduledAsync(second);
 

@@ -11,7 +11,8 @@ namespace Kv.Operator.Tests.Reconciling;
 /// if a member starts from a copy with the original's identity.</summary>
 public sealed class CopyTests : IDisposable
 {
-    private readonly Harness _world = new(tls: new TlsSpec { Client = new() { Users = ["app"] }, Peer = new() });
+    private readonly Harness _world =
+        new(tls: new TlsSpec { Client = new() { Users = ["app"] }, Peer = new() }, isCacheBehind: true);
 
     private SimulatedBackupTool Tool => new(_world);
 
@@ -181,6 +182,53 @@ public sealed class CopyTests : IDisposable
         await _world.StepUntilAsync(() => _world.Cluster!.Status.ClusterId == "c2");
 
         await _world.SettleAsync();
+    }
+
+    [Fact]
+    public async Task A_lost_volume_does_not_keep_the_restored_ones_from_starting()
+    {
+        await _world.SettleAsync();
+        foreach (V1Pod pod in _world.Api.All<V1Pod>())
+            _world.Api.Remove<V1Pod>(pod.Name());
+        _world.Kubelet.Frozen.Add("data-demo-0");
+        _world.Api.Change<V1PersistentVolumeClaim>("data-demo-0", claim => claim.Status.Phase = "Lost");
+        Tool.RestoreClaim(_world.ClaimOf("demo-1")!, isCopy: true, claim => claim.Spec.VolumeName = "new-1");
+        Tool.RestoreClaim(_world.ClaimOf("demo-2")!, isCopy: true, claim => claim.Spec.VolumeName = "new-2");
+
+        await _world.StepUntilAsync(() => _world.Cluster!.Status.ClusterId == "c2");
+        await _world.SettleAsync();
+
+        Assert.Equal(["demo-1", "demo-3", "demo-4"], Members());
+    }
+
+    [Fact]
+    public async Task A_claim_from_Velero_is_a_copy_even_if_its_volume_has_the_old_name()
+    {
+        await _world.SettleAsync();
+        await _world.DeleteAsync();
+        foreach (V1PersistentVolumeClaim claim in _world.Api.All<V1PersistentVolumeClaim>())
+            Tool.RestoreClaim(claim, isCopy: true, restored => restored.SetLabel("velero.io/restore-name", "nightly"));
+
+        _world.Apply(new KvClusterSpec());
+        await _world.SettleAsync();
+
+        Assert.Equal("c2", _world.Cluster!.Status.ClusterId);
+        Assert.NotNull(_world.Cluster.Status.CopiedAt);
+    }
+
+    [Fact]
+    public async Task A_requested_copy_starts_from_an_original_volume_if_that_is_more_recent()
+    {
+        await _world.SettleAsync();
+        await _world.DeleteAsync();
+        Tool.RestoreClaim(_world.ClaimOf("demo-0")!, isCopy: true, claim => claim.Spec.VolumeName = "from-snapshot");
+        _world.Kubelet.LastEntries["demo-2"] = (Term: 3, Index: 40);
+
+        _world.Apply(new KvClusterSpec { Storage = { ResumeFrom = "Copy" } });
+        await _world.StepUntilAsync(() => _world.Cluster!.Status.Members is [_]);
+
+        Assert.Equal("demo-2", _world.Cluster!.Status.Members![0].Name);
+        Assert.All(["demo-0", "demo-1"], old => Assert.NotNull(_world.ClaimOf(old)!.GetAnnotation(Names.Fenced)));
     }
 
     [Fact]

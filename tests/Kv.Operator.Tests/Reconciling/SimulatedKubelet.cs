@@ -168,8 +168,8 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     private static V1ContainerState Waiting(string reason) =>
         new() { Waiting = new V1ContainerStateWaiting { Reason = reason } };
 
-    /// <summary>The first node of the zone with the fewest pods; null where there are no nodes to choose from. Of a
-    /// pod's node affinity, only NotIn is supported.</summary>
+    /// <summary>The first node of the zone with the fewest pods; null where there are no nodes to choose from. Only
+    /// NotIn is supported in a pod's node affinity.</summary>
     private string? Schedule(V1Pod placed)
     {
         V1NodeSelectorTerm? term =

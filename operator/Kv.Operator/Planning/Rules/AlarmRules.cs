@@ -69,11 +69,11 @@ public static class AlarmRules
             : null;
     }
 
-    /// <summary>Reports a NOSPACE alarm that the operator could not clear.</summary>
+    /// <summary>Reports a NOSPACE alarm that the operator could not clear, or a member whose memory is full.</summary>
     public static ClusterAction? ReportFull(PlanContext scene)
     {
         if (!scene.HasAlarm(AlarmKind.NoSpace))
-            return null;
+            return ReportFullMemory(scene);
         string text = scene.IsAdopting && scene.Others.Any()
             ? "The original etcd members are still in the cluster, so the operator does not free space. " +
                 "Compact, defragment and disarm the alarm with etcdctl."
@@ -82,6 +82,14 @@ public static class AlarmRules
                 : Advice(scene);
         return new ClusterAction.Blocked(Obstacle.StoreFull, "The database has reached its quota. " + text);
     }
+
+    private static ClusterAction.Blocked? ReportFullMemory(PlanContext scene) =>
+        scene.Members.FirstOrDefault(member => member.Answer is { IsMemoryFull: true }) is { } full
+            ? new ClusterAction.Blocked(
+                Obstacle.StoreFull,
+                $"{full.Name} rejects writes because its memory is nearly full. Delete keys and compact, or raise " +
+                "spec.resources.limits.memory.")
+            : null;
 
     private static string Advice(PlanContext scene)
     {

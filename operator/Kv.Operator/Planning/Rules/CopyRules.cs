@@ -10,7 +10,7 @@ internal static class CopyRules
 {
     /// <summary>Stops or adopts the pods that a backup tool has restored, and completes the choice of a copy.</summary>
     public static ClusterAction? Prepare(PlanContext scene) =>
-        AwaitRestore(scene) ?? StopPodsOnCopies(scene) ?? ForgetOriginal(scene) ?? RetainOtherCopies(scene) ??
+        StopPodsOnCopies(scene) ?? AwaitRestore(scene) ?? ForgetOriginal(scene) ?? RetainOtherCopies(scene) ??
         EndInspections(scene) ?? AdoptPod(scene);
 
     /// <summary>Inspects the volumes, then takes the most recent one.</summary>
@@ -30,7 +30,9 @@ internal static class CopyRules
                 return ReportFailure(scene, volume, failure, mayBeHere);
             if (pod.Inspection.Contents is not { } contents)
             {
-                string problem = pod.ProblemText.Length > 0 ? $" ({pod.ProblemText})" : "";
+                string problem = pod.ProblemText.Length > 0
+                    ? $" ({pod.ProblemText.TrimEnd('.')}; to go on without it, delete the claim data-{pod.Member})"
+                    : "";
                 return scene.Wait($"pod {pod.Member} to inspect its restored volume{problem}");
             }
 
@@ -75,9 +77,10 @@ internal static class CopyRules
 
         int voters = usable.MaxBy(each => (each.Term, each.Index))!.Voters;
         bool wasChosen = found is [{ Volume.CopyOf: not 0 }];
-        return new Quorum(voters, usable.Length).Holds || wasChosen || IsChosen(scene)
+        int restored = usable.Count(each => !each.IsLearner);
+        return new Quorum(voters, restored).Holds || wasChosen || IsChosen(scene)
             ? null
-            : $"Only {usable.Length} of {voters} members' volumes were restored with usable data, so the latest " +
+            : $"Only {restored} of {voters} members' volumes were restored with usable data, so the latest " +
                 $"writes may be missing.{problems} Restore more of them, or set {ResumeRules.Field} to Copy to " +
                 "start from the most recent one.";
     }
@@ -97,7 +100,8 @@ internal static class CopyRules
         return new ClusterAction.Blocked(
             Obstacle.ResumeUncertain,
             $"Pod {volume.Member} cannot inspect its restored volume ({failure.TrimEnd('.')}). Its image must have " +
-            $"the command kv-node data inspect.{choice}");
+            $"the command kv-node data inspect. If the volume is at fault, delete the claim data-{volume.Member} to " +
+            $"go on without it.{choice}");
     }
 
     private static ClusterAction? StartInspection(PlanContext scene, ObservedVolume volume)
@@ -114,8 +118,10 @@ internal static class CopyRules
     /// <summary>Velero's file system backup fills a volume through its restored pod, so that pod must stay.</summary>
     private static ClusterAction.Wait? AwaitRestore(PlanContext scene) =>
         scene.Observed.Pods.FirstOrDefault(pod => pod is { IsBeingRestored: true, IsTerminating: false }) is { } pod &&
-        !scene.Quorum.Holds
-            ? scene.Wait($"the backup tool to restore the volume of {pod.Member}")
+        !scene.Quorum.Holds && !scene.Members.Any(member => member.HasData)
+            ? scene.Wait(
+                $"the backup tool to restore the volume of {pod.Member} (if that has failed, delete the pod and its " +
+                "claim)")
             : null;
 
     private static ClusterAction.DeletePod? StopPodsOnCopies(PlanContext scene) => scene.Observed.Volumes
@@ -128,7 +134,7 @@ internal static class CopyRules
         : null;
 
     /// <summary>A restored status, or one that has outlived all its volumes, describes the original.</summary>
-    private static ClusterAction.ForgetCluster? ForgetOriginal(PlanContext scene)
+    private static ClusterAction? ForgetOriginal(PlanContext scene)
     {
         bool IsRestored(MemberContext member) =>
             member.Volume is { IsStale: false, IsTerminating: false } volume &&
@@ -138,9 +144,15 @@ internal static class CopyRules
             volume is { IsOurs: true, IsRetained: false, IsLost: false, Origin: VolumeOrigin.Here, MarkedFor: not 0 });
         bool isReplaced = scene is { HasFormed: true, Observed: { Members: null, Record.Recovery: null } } &&
             !hasOwnData && scene.Members.Any(IsRestored);
-        return isReplaced
-            ? new ClusterAction.ForgetCluster("All volumes in the status were replaced by restored ones.")
-            : null;
+        if (!isReplaced)
+            return null;
+
+        // A lost claim would bring the original's ID back into the status.
+        const string Why = "All volumes in the status were lost or replaced by restored ones.";
+        return scene.Observed.Volumes.FirstOrDefault(volume =>
+            volume is { IsOurs: true, IsRetained: false, IsLost: true, IsTerminating: false }) is { } lost
+            ? new ClusterAction.FenceVolume(lost.Member, lost.Uid, Recovery: 0, Why)
+            : new ClusterAction.ForgetCluster(Why);
     }
 
     private static ClusterAction.FenceVolume? RetainOtherCopies(PlanContext scene)
@@ -149,7 +161,8 @@ internal static class CopyRules
             return null;
         ObservedVolume? other = scene.Observed.Volumes.FirstOrDefault(volume =>
             volume is { IsLeftOver: true, IsStale: false, IsTerminating: false } &&
-            volume.MarkedFor == chosen.CopyOf && scene.Desired.SerialOf(volume.Member) >= 0);
+            (volume.MarkedFor == chosen.CopyOf || scene.Desired.TakesCopies) &&
+            scene.Desired.SerialOf(volume.Member) >= 0);
         return other is null
             ? null
             : new ClusterAction.FenceVolume(

@@ -33,7 +33,7 @@ internal static class ResumeRules
         }
 
         if (scene.Desired.TakesCopies && usable.Any(volume => volume.Origin == VolumeOrigin.Copy))
-            return CopyRules.Choose(scene, [.. usable.Where(volume => volume.Origin == VolumeOrigin.Copy)]);
+            return CopyRules.Choose(scene, usable);
         if (scene.Desired.TakesCopies && usable.Length == 0)
             return Ask($"{Field} is Copy, but no usable claim has a name such as data-{scene.Desired.Name}-0.", usable);
 

@@ -5,10 +5,9 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Operator.Tests.Programs;
-using Kv.Operator.Tests.Reconciling;
 using Kv.Sandbox.Json;
 
-namespace Kv.Operator.Tests.Charts;
+namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Runs the Argo CD health checks on objects that the reconcilers wrote. Like Argo CD, the test uses Lua 5.1
 /// without its libraries.</summary>
