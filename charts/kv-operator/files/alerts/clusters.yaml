@@ -64,7 +64,7 @@
   annotations:
     summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} rejects writes because its database is full."
     description: >-
-      Compaction and defragmentation did not free enough space. Delete keys or increase spec.storage.quota.
+      Delete keys, or increase spec.storage.quota or the memory limit. The cluster's status says which is needed.
 - alert: KvClusterRolloutStalled
   expr: max by (namespace, kvcluster) (kvcluster_degraded{reason="RolloutStalled"}) == 1
   for: 1m
