@@ -161,7 +161,7 @@ public sealed class ClusterObserver(
                 Zone = await zones.OfAsync(pod, stop),
             };
             read = RestoredState.Add(read, pod, layout);
-            if (PeerAdmission.IsRolledOut(layout) && PeerAdmission.IsMissingIn(layout, pod))
+            if (read.Inspection is null && PeerAdmission.IsRolledOut(layout) && PeerAdmission.IsMissingIn(layout, pod))
                 read = read with { Template = $"{read.Template}-any-peer" }; // makes the pod outdated
             V1PersistentVolumeClaim? claim =
                 volumes.Find(each => each.Name() == ClusterLayout.VolumeNameOf(pod.Name()));

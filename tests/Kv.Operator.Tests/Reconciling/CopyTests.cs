@@ -208,11 +208,14 @@ public sealed class CopyTests : IDisposable
         await _world.DeleteAsync();
         foreach (V1PersistentVolumeClaim claim in _world.Api.All<V1PersistentVolumeClaim>())
             Tool.RestoreClaim(claim, isCopy: true, restored => restored.SetLabel("velero.io/restore-name", "nightly"));
+        foreach (V1Secret secret in _world.Api.All<V1Secret>())
+            _world.Api.Remove<V1Secret>(secret.Name()); // Their owners are gone.
 
-        _world.Apply(new KvClusterSpec());
+        _world.Apply(new KvClusterSpec { Tls = new TlsSpec { Peer = new() } });
         await _world.SettleAsync();
 
         Assert.Equal("c2", _world.Cluster!.Status.ClusterId);
+        Assert.Equal(3, _world.Events.Count(line => line.Contains(" InspectVolume ", StringComparison.Ordinal)));
         Assert.NotNull(_world.Cluster.Status.CopiedAt);
     }
 

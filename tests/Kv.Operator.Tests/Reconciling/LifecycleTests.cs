@@ -163,7 +163,7 @@ public sealed class LifecycleTests : IDisposable
 
     private async Task DamageAsync(Random random, string member)
     {
-        switch (random.Next(4))
+        switch (random.Next(5))
         {
             case 0:
                 _world.Api.MarkDeleted<V1PersistentVolumeClaim>($"data-{member}");
@@ -179,6 +179,9 @@ public sealed class LifecycleTests : IDisposable
                 await UntilAsync(() => !_world.Members.IsVoter(member));
                 _world.Kubelet.Frozen.Clear();
                 break;
+            case 3:
+                await HoldAsync(member);
+                break;
             default:
                 _world.Kubelet.Troubles[member] = PodProblem.OutOfMemory;
                 DateTimeOffset end = _world.Clock.GetUtcNow().AddMinutes(1);
@@ -187,6 +190,21 @@ public sealed class LifecycleTests : IDisposable
                 _world.Kubelet.Troubles.Clear();
                 break;
         }
+    }
+
+    /// <summary>Keeps a new pod from starting for longer than every timeout.</summary>
+    private async Task HoldAsync(string member)
+    {
+        _world.Kubelet.Troubles[member] = PodProblem.NotStarting;
+        _world.Api.MarkDeleted<V1Pod>(member);
+        for (int step = 0; step < 12; step++)
+        {
+            await StepAsync();
+            _world.Clock.Advance(TimeSpan.FromMinutes(5));
+        }
+
+        Assert.True(_world.Members.IsVoter(member), _world.Tell());
+        _world.Kubelet.Troubles.Clear();
     }
 
     private void Install()

@@ -78,6 +78,12 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
 
     private void Inspect(string member) => api.Change<V1Pod>(member, pod =>
     {
+        if (pod.Status.Phase is null or "Pending")
+        {
+            pod.Status.Phase = "Running"; // The operator sees it before it has a result.
+            return;
+        }
+
         V1ContainerStateTerminated ended = CanInspect
             ? new() { Message = members.Inspect(member, LastEntries.GetValueOrDefault(member)) }
             : new() { ExitCode = 2, Message = "'data' is not a valid flag" };

@@ -96,7 +96,7 @@ public sealed class StormTests
                 foreach (string member in victims)
                     harness.Api.MarkDeleted<V1PersistentVolumeClaim>($"data-{member}");
                 break;
-            case 2 when harness.IsInDesiredState() && voters.Length >= 3:
+            case 2 when harness.IsInDesiredState() && voters.Length >= 3 && harness.Members.Alarms.Count == 0:
                 ulong id = harness.Members.Members.Single(line => SimulatedMembers.HostOf(line) == victims[0]).Id;
                 harness.Members.Alarms.Add(new ObservedAlarm(id, AlarmKind.Corrupt));
                 break;

@@ -49,8 +49,9 @@ public sealed class SnapshotJobTests : IDisposable
     {
         SetCluster(spec);
         _world.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Members![0].DbSize = mebibytes << 20);
-        _world.Api.Forbids = entity =>
-            isRejected && entity is V1Pod { Spec.Containers: [{ Resources.Requests.Count: 3 }] } ? "quota" : null;
+        _world.Api.Forbids = entity => isRejected &&
+            entity is V1Pod { Spec.Containers: [{ Resources.Requests: { } asked }] } &&
+            asked.ContainsKey("ephemeral-storage") ? "quota" : null;
 
         await _world.StepAsync();
 

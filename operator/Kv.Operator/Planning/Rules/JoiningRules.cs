@@ -104,7 +104,7 @@ public static class JoiningRules
             return new ClusterAction.CreateVolume(member.Name, "The member is new.");
 
         bool isCalm = scene.Learner is null && scene.Quorum.AreAllHealthy && scene.DoViewsAgree &&
-            !scene.HasAlarm(AlarmKind.Corrupt);
+            !scene.HasAlarm(AlarmKind.Corrupt) && !scene.Voters.Any(voter => voter.Pod is { IsTerminating: true });
         return isCalm ? new ClusterAction.AddLearner(member.Name, member.Record.Reason) : null;
     }
 

@@ -81,11 +81,19 @@ public static class RemovalRules
         bool isAllowed = entry.IsLearner || (member.Record.Phase == MemberPhase.Leaving && member.HasData
             ? scene.CanSpare(member)
             : scene.Quorum.AllowsRemovalOf(member.IsHealthy));
-        if (!isAllowed)
+        if (!isAllowed || (!entry.IsLearner && !OutlastsEndingPods(scene, member)))
             return null;
 
         return MoveLeaderFrom(scene, member, "The current leader is about to be removed.")
             ?? new ClusterAction.Remove(member.Name, entry.Id, member.Record.Reason);
+    }
+
+    /// <summary>A terminating pod still serves, but the remaining voters must not need it for their quorum.</summary>
+    private static bool OutlastsEndingPods(PlanContext scene, MemberContext member)
+    {
+        int lost = scene.Voters.Count(
+            each => each.IsHealthy && (each == member || each.Pod is { IsTerminating: true }));
+        return new Quorum(scene.Quorum.Voters - 1, scene.Quorum.Healthy - lost).Holds;
     }
 
     /// <summary>Transfers leadership away from a member that is about to stop. After a few failed attempts, the
