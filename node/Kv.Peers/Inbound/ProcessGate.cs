@@ -24,7 +24,9 @@ internal sealed class ProcessGate(IPeerMember member, PeerTransport transport, I
         PeerScope peer = transport.FindClaimed(from, out bool isListed);
         Action abort = call.Abort;
         string pod = call.RequestHeaders[PeerHeaders.Pod].ToString();
-        Task<string?> LookUpAsync() => new ProcessLookup(peer, process, isListed, transport.Peers).RunAsync(pod);
+        bool isEtcd = call.RequestHeaders.UserAgent.ToString().StartsWith("Go-http-client", StringComparison.Ordinal);
+        Task<string?> LookUpAsync() =>
+            new ProcessLookup(peer, process, isListed, transport.Peers).RunAsync(pod, isEtcd);
         if (await peer.Guard.EnterAsync(process, abort, LookUpAsync, call.Cancelled) is { } cause)
             return Refuse(call, peer, cause);
         try

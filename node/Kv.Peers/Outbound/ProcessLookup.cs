@@ -18,7 +18,9 @@ internal sealed class ProcessLookup(PeerScope claimed, string process, bool isLi
     /// <summary>Returns null if the process is admitted, otherwise the cause.</summary>
     /// <param name="pod">The process's <see cref="PodName"/>. If the member's URL names that pod, the kubelet is a
     /// witness, and nothing is asked.</param>
-    public async Task<string?> RunAsync(string pod)
+    /// <param name="isEtcd">Whether the process is etcd. It may never answer at its URL: etcd 3.5 serves unixs URLs
+    /// without TLS, and works through the connections that it opens.</param>
+    public async Task<string?> RunAsync(string pod, bool isEtcd)
     {
         Uri[] urls = claimed.Urls.All;
         if (urls.Any(url => PodName.IsHostOf(pod, url))
@@ -30,7 +32,8 @@ internal sealed class ProcessLookup(PeerScope claimed, string process, bool isLi
         if (await AskClaimedAsync(urls) is { } direct)
             return Confirm(direct);
 
-        List<ProcessWitness> witnesses = [];
+        List<ProcessWitness> witnesses =
+            isEtcd ? [new(Confirmed: null, ListsMember: true, IsAnonymous: true)] : [];
         HashSet<Uri> asked = [.. urls];
         await foreach (Task<Answer> next in Task.WhenEach(
             peers.Where(peer => peer.Id != claimed.Id).Select(peer => AskAnyAsync(peer.Id, peer.Urls.All))))

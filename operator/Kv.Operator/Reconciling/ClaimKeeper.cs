@@ -44,7 +44,7 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
         if (!layout.IsNamedIn(claim) || !layout.IsMemberClaim(claim.Name()) || claim.DeletionTimestamp() is not null)
             return null;
         ObservedVolume volume = ClusterObserver.Read(claim, layout);
-        ClaimHome here = ClaimHome.Of(layout, claim);
+        var here = ClaimHome.Of(layout, claim);
         bool needsHome = volume is { IsOurs: true, IsStale: false, MarkedFor: not 0, Origin: VolumeOrigin.Here } &&
             ClaimHome.Read(claim) != here;
         if (!needsHome && MemberVolume.IsProtected(claim))

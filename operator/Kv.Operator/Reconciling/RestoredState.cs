@@ -34,8 +34,8 @@ internal static class RestoredState
         if (read.IsLeftOver && copyOf != 0)
             return AsCopy(read) with { MarkedFor = copyOf }; // Its KvCluster was deleted before it had formed.
 
-        ClaimHome here = ClaimHome.Of(layout, claim);
-        ClaimHome? home = ClaimHome.Read(claim);
+        var here = ClaimHome.Of(layout, claim);
+        var home = ClaimHome.Read(claim);
         bool isFromVelero = claim.GetLabel(VeleroLabel) is not null;
         bool isAtHome = home?.HasSameStorage(here, mayReuseNames: isFromVelero) == true;
         if (!read.IsOurs && layout.Spec.Storage.ResumeFrom == StorageSpec.Copy && !isAtHome)

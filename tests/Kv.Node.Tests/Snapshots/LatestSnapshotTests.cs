@@ -14,7 +14,8 @@ public sealed class LatestSnapshotTests
         Assert.Equal("""{"count":0}""", NodeCommandsTests.Run(arguments).Output.Trim());
 
         Directory.CreateDirectory(folder["demo/1f"]);
-        foreach ((int index, string name) in new[] { "b.db", "1f/a.db", "b.db.label", "c.db" }.Index())
+        string[] oldestFirst = ["b.db", "1f/a.db", "b.db.label", "c.db"];
+        foreach ((int index, string name) in oldestFirst.Index())
         {
             File.WriteAllText(folder[$"demo/{name}"], "");
             File.SetLastWriteTimeUtc(

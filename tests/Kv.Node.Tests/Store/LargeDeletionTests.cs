@@ -14,7 +14,7 @@ public sealed class LargeDeletionTests
         using var world = new StoreHarness();
         world.Apply(Some.Txn(Some.Puts(50_000)));
         DeleteRangeRequest delete = Some.Delete("key", "kez");
-        DeletionCost cost = DeletionCost.DeleteRange(world.Store, delete.ToByteArray());
+        var cost = DeletionCost.DeleteRange(world.Store, delete.ToByteArray());
 
         long before = GC.GetAllocatedBytesForCurrentThread();
         world.Apply(delete);

@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;

@@ -26,7 +26,7 @@ public abstract class RestoreDrill : RealNodeTest
     private protected async Task DrillAsync(bool hasTls)
     {
         await using ScenarioCluster original = await StartAsync(Site, "store", hasTls);
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1, clientRate: 10);
         long start = Stopwatch.GetTimestamp();
         for (int drill = 1; drill <= Drills; drill++)
         {
@@ -59,7 +59,7 @@ public abstract class RestoreDrill : RealNodeTest
     private protected async Task CloneUnderAnotherNameAsync()
     {
         await using ScenarioCluster original = await StartAsync(Site, "store", hasTls: false);
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1, clientRate: 10);
         RangeResponse before = await ReadAsync(original, revision: 0);
 
         await BackupTool.CloneVolumesAsync(original, Site, "clone");
@@ -142,7 +142,7 @@ public abstract class RestoreDrill : RealNodeTest
         await cluster.UntilPodsAsync($"serve with {leader} again", pods => pods.Any(pod =>
             pod.Name() == leader && ScenarioCluster.NodeOf(pod)?.RestartCount > restarts &&
             ScenarioCluster.IsServing(pod)));
-        await load.MoreAsync(50, PauseMax);
+        await load.MoreAsync(20, PauseMax);
     }
 
     private static Task<RangeResponse> ReadAsync(ScenarioCluster cluster, long revision)

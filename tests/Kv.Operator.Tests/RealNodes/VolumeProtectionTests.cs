@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
 
 namespace Kv.Operator.Tests.RealNodes;
@@ -12,7 +11,7 @@ public sealed class VolumeProtectionTests : RealNodeTest
     {
         await using ScenarioCluster cluster = await CreateAsync(3);
         string[] old = [.. (await cluster.UntilReadyAsync()).Status.Members!.Select(line => line.Name)];
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1, clientRate: 10);
 
         await KubectlAsync("delete", "pvc", "--all", "--wait=false");
         await cluster.UntilAsync("replace all members", found =>

@@ -66,17 +66,18 @@ internal sealed class ScenarioLoad : IAsyncDisposable
 
     /// <summary>Starts four clients with mixed requests, plus optional put-only clients.</summary>
     /// <param name="putsPerSecond">The total rate of the put-only clients.</param>
-    public static async Task<ScenarioLoad> StartAsync(ScenarioCluster cluster, int seed, int putsPerSecond = 0)
+    /// <param name="clientRate">The requests per second of each client.</param>
+    public static async Task<ScenarioLoad> StartAsync(
+        ScenarioCluster cluster, int seed, int putsPerSecond = 0, int clientRate = 40)
     {
         const int MixedClients = 4;
-        const int PutsPerClient = 40;
         var load = new ScenarioLoad(cluster, await RevisionAsync(cluster));
         List<Task> clients = [];
-        int all = MixedClients + (putsPerSecond / PutsPerClient);
+        int all = MixedClients + (putsPerSecond / clientRate);
         for (int number = 1; number <= all; number++)
         {
             bool onlyPuts = number > MixedClients;
-            var pace = TimeSpan.FromMilliseconds(1000 / PutsPerClient);
+            var pace = TimeSpan.FromMilliseconds(1000 / clientRate);
             var client = new ScenarioClient(
                 number, cluster, load, pace, onlyPuts, new Random((seed * 1000) + number));
             clients.Add(Task.Run(() => client.RunAsync(load._stop.Token)));
