@@ -34,7 +34,7 @@ public sealed partial class InstallTests : IAsyncLifetime
     private static readonly string[] OfTheWholeCluster =
     [
         "get /nodes", "get storage.k8s.io/storageclasses", "list storage.k8s.io/storageclasses",
-        "get apiextensions.k8s.io/customresourcedefinitions",
+        "get apiextensions.k8s.io/customresourcedefinitions", "get /persistentvolumes",
     ];
 
     // Pods of the sandbox share one network, so each listens on an address of its own.

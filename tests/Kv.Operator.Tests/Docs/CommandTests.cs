@@ -140,7 +140,7 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
         await api.Client.MergeAsync($"{path}/{name}/status", JsonFields.ParseObject(
             """
             { "status": { "message": "All is as wanted.", "certificatesExpireAt": "2030-01-01T00:00:00Z",
-              "snapshots": { "nextRun": "2030-01-01T00:00:00Z" }, "conditions": [
+              "observedGeneration": 1, "snapshots": { "nextRun": "2030-01-01T00:00:00Z" }, "conditions": [
               { "type": "Ready", "status": "True", "reason": "AllAsWanted", "message": "",
                 "lastTransitionTime": "2026-01-01T00:00:00Z" } ] } }
             """));

@@ -37,8 +37,8 @@ public sealed class IssuedNamesTests : IDisposable
             _api.Add(new V1Certificate
             {
                 Metadata = layout.OwnedMetadata(Secret),
-                Spec = { CommonName = asked },
-                Status = { Conditions = [new() { Type = "Issuing", Status = "False", Message = refusal }] },
+                Spec = new() { CommonName = asked },
+                Status = new() { Conditions = [new() { Type = "Issuing", Status = "False", Message = refusal }] },
             });
         }
 
