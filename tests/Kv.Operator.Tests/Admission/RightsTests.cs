@@ -20,12 +20,13 @@ public sealed class RightsTests : IAsyncLifetime
     private const string User = $"system:serviceaccount:{Account}:{Account}";
     private const string Space = "data";
 
-    /// <summary>Permissions that this test cannot exercise. The finalizers rules are for an admission plugin that the
-    /// sandbox lacks. Nodes and volumes are read if a pod cannot be scheduled near its volume. Storage classes are
-    /// listed if an unbound claim names none.</summary>
+    /// <summary>Permissions that this test cannot exercise. The finalizers and delete rules are for an admission plugin
+    /// that the sandbox lacks. Nodes and volumes are read if a pod cannot be scheduled near its volume. Storage classes
+    /// are listed if an unbound claim names none.</summary>
     private static readonly (string Verb, string Group, string Resource)[] OfOtherPlaces =
     [
         ("update", "kvoperator.io", "kvclusters/finalizers"), ("update", "kvoperator.io", "kvsnapshots/finalizers"),
+        ("delete", "", "secrets"), ("delete", "", "services"),
         ("list", "", "nodes"), ("get", "", "persistentvolumes"), ("list", "storage.k8s.io", "storageclasses"),
     ];
 
