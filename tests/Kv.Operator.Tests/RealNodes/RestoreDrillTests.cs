@@ -20,6 +20,9 @@ public abstract class RestoreDrill : RealNodeTest
     /// <summary>An election takes about a second. A cluster without a quorum pauses for longer.</summary>
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(10);
 
+    /// <summary>A copy stops three pods, inspects three volumes and starts three members, on a busy machine.</summary>
+    private static readonly TimeSpan FormingMax = TimeSpan.FromMinutes(5);
+
     private static int Drills =>
         int.Parse(Environment.GetEnvironmentVariable("KV_DRILLS") ?? "1", CultureInfo.InvariantCulture);
 
@@ -123,7 +126,7 @@ public abstract class RestoreDrill : RealNodeTest
     {
         ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(site, name, spec => spec.Tls =
             hasTls ? new TlsSpec { Client = new() { RequireClientCertificate = true }, Peer = new() } : null);
-        await cluster.UntilAsync("be ready", ScenarioCluster.IsReady);
+        await cluster.UntilAsync("be ready", ScenarioCluster.IsReady, FormingMax);
         if (hasTls)
         {
             V1Secret? secret = await site.Client.GetAsync<V1Secret>($"{name}-user-tls", site.Space);
