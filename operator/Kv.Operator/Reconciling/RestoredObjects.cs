@@ -24,8 +24,8 @@ internal sealed class RestoredObjects(IKubernetesClient client)
             GeneratedLogins.OperatorSecret(layout), GeneratedLogins.SnapshotSecret(layout), .. leaves,
             layout.AuthoritySecret,
         ];
-        bool hasCertificates = layout.Spec.Tls is
-            { Client.Issuer: CertificateIssuer.CertManager } or { Peer.Issuer: CertificateIssuer.CertManager };
+        bool hasCertificates = layout.Spec.Tls?.Client?.Issuer == CertificateIssuer.CertManager ||
+            layout.Spec.Tls?.Peer?.Issuer == CertificateIssuer.CertManager;
 
         // The Services come last. While one is not adopted, the next pass repeats all of this.
         return

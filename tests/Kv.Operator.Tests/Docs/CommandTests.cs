@@ -137,10 +137,12 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
             { "apiVersion": "kvoperator.io/v1", "kind": "KvCluster", "metadata": { "name": "{{name}}" },
               "spec": { "replicas": 3, "storage": { "size": "1Gi" }{{bootstrap}} } }
             """));
+
+        // No operator runs here, so the status must also cover the generations that the commands create.
         await api.Client.MergeAsync($"{path}/{name}/status", JsonFields.ParseObject(
             """
             { "status": { "message": "All is as wanted.", "certificatesExpireAt": "2030-01-01T00:00:00Z",
-              "observedGeneration": 1, "snapshots": { "nextRun": "2030-01-01T00:00:00Z" }, "conditions": [
+              "observedGeneration": 100, "snapshots": { "nextRun": "2030-01-01T00:00:00Z" }, "conditions": [
               { "type": "Ready", "status": "True", "reason": "AllAsWanted", "message": "",
                 "lastTransitionTime": "2026-01-01T00:00:00Z" } ] } }
             """));
