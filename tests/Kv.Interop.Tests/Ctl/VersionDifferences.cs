@@ -33,6 +33,8 @@ internal static class VersionDifferences
         ("the time differs between any two runs", "lease timetolive", @"^""TTL"" : \d+", "TTL"),
         ("3.7 applies --hex to IDs", "fields.*--hex", @"^""(ClusterID|MemberID|Lease)"" : \w+", "$1"),
         ("3.5 exits with 0 after an unknown subcommand", "(alarm|endpoint) bogus", Everything, ""),
+        ("3.5 opens the file before it refuses the format", "protobuf snapshot status .*nofile",
+            @"(?s)\Aexit [14]\n.*", ""),
         ("3.5 crashes", "fields alarm disarm", Everything, ""),
         ("3.5 fails to encode the response", "protobuf lease revoke", @"(?s)\Aexit [04]\n.*", ""),
         ("3.5 calls the command deprecated", "snapshot status", @"^Deprecated: .*\n+", ""),
