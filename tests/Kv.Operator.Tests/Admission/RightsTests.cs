@@ -21,13 +21,13 @@ public sealed class RightsTests : IAsyncLifetime
     private const string Space = "data";
 
     /// <summary>Permissions that this test cannot exercise. The finalizers and delete rules are for an admission plugin
-    /// that the sandbox lacks. Nodes and volumes are read if a pod cannot be scheduled near its volume. Storage classes
+    /// that the sandbox lacks. Nodes are listed if a member is stranded or must move. Storage classes
     /// are listed if an unbound claim names none.</summary>
     private static readonly (string Verb, string Group, string Resource)[] OfOtherPlaces =
     [
         ("update", "kvoperator.io", "kvclusters/finalizers"), ("update", "kvoperator.io", "kvsnapshots/finalizers"),
         ("delete", "", "secrets"), ("delete", "", "services"),
-        ("list", "", "nodes"), ("get", "", "persistentvolumes"), ("list", "storage.k8s.io", "storageclasses"),
+        ("list", "", "nodes"), ("list", "storage.k8s.io", "storageclasses"),
     ];
 
     /// <summary>Earlier operators update these instead of patching them, and still run during an upgrade.</summary>
