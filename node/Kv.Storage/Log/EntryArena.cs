@@ -4,6 +4,7 @@ namespace Kv.Storage.Log;
 /// dropped together, so no single entry keeps an array alive for long.</summary>
 internal sealed class EntryArena
 {
+    private const int FirstChunkBytes = 4096;
     private const int ChunkBytes = 256 * 1024;
 
     private byte[] _chunk = [];
@@ -15,7 +16,7 @@ internal sealed class EntryArena
             return bytes.ToArray();
         if (bytes.Length > _chunk.Length - _used)
         {
-            _chunk = new byte[ChunkBytes];
+            _chunk = new byte[Math.Clamp(4 * Math.Max(_chunk.Length, bytes.Length), FirstChunkBytes, ChunkBytes)];
             _used = 0;
         }
 

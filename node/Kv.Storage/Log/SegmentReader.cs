@@ -27,7 +27,7 @@ internal sealed class SegmentReader(IFile file)
     private const int BufferBytes = 256 * 1024;
 
     private readonly long _length = file.Length;
-    private byte[] _buffer = new byte[BufferBytes];
+    private byte[] _buffer = new byte[Math.Min(BufferBytes, file.Length)];
     private long _bufferOffset;
     private int _bufferCount;
 

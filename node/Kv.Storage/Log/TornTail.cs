@@ -62,7 +62,7 @@ internal static class TornTail
     /// <summary>Returns the offset after the last nonzero byte, searching from <paramref name="from"/>.</summary>
     public static long FindDataEnd(IFile file, long from)
     {
-        byte[] chunk = new byte[ChunkBytes];
+        byte[] chunk = new byte[Math.Clamp(file.Length - from, 1, ChunkBytes)];
         long end = from;
         for (long at = from, length = file.Length; at < length; at += chunk.Length)
         {

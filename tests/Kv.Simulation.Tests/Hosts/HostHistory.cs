@@ -19,6 +19,10 @@ internal sealed class HostHistory
 
     private const ulong FirstTerm = 1;
     private const int FlagsApart = 3;
+
+    // Every start reads a segment's unused space, so etcd's 64 MB would take a third of the simulator's time.
+    private const int SegmentBytes = 64 * 1024;
+
     private static readonly ClusterMember Former = new(
         999, ["http://127.0.0.99:2380"], IsLearner: false, "former", ["http://127.0.0.99:2379"]);
 
@@ -85,7 +89,7 @@ internal sealed class HostHistory
         ulong last = (ulong)all.Count;
         byte[] document = V2StoreJson.Encode(all, removed: [], version: "");
         SnapDirectory.Save(disk, files.Snapshots, new SnapFile(last, FirstTerm, conf, document));
-        using var log = LogWriter.Create(disk, files.Log, new LogMetadata(id, cluster), new LogOptions());
+        using var log = LogWriter.Create(disk, files.Log, new LogMetadata(id, cluster), new LogOptions(SegmentBytes));
         ulong index = 0;
         foreach (ClusterMember member in all)
         {

@@ -1,0 +1,177 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Google.Protobuf;
+using Kv.Interop.Tests.Processes;
+using Kv.Testing;
+
+namespace Kv.Interop.Tests.Hostile;
+
+/// <summary>Sends bursts of <see cref="ExtremeRequests"/>, each on a new connection. It then reads the responses,
+/// stalls, or vanishes. The seed decides the sequence of bursts, but not their timing.</summary>
+public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, Func<long> revision) : IDisposable
+{
+    private const int FrameBytesMax = 16 * 1024;
+
+    // With one more request, this is still less than the member's window for a connection.
+    private const int BurstBytesMax = 2_400_000;
+    private const int StalledMax = 12;
+
+    // A stream's window. The rest of a larger request follows when the member has granted more.
+    private const int StreamWindowBytes = 1024 * 1024;
+
+    private static readonly TimeSpan BurstMax = TimeSpan.FromMilliseconds(500);
+
+    private readonly Random _random = new(seed);
+    private readonly Queue<List<Socket>> _stalled = new();
+    private readonly byte[] _discarded = new byte[64 * 1024];
+
+    private enum Manner
+    {
+        Reads,
+        GrantsNoWindow,
+        NeverReads,
+        NeverFinishes,
+        Resets,
+        Vanishes,
+    }
+
+    public int Bursts { get; private set; }
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        var requests = new ExtremeRequests(_random, revision);
+        while (!stop.IsCancellationRequested)
+        {
+            List<Socket> sockets = [];
+            _stalled.Enqueue(sockets);
+            try
+            {
+                await BurstAsync(requests, sockets);
+            }
+            catch (Exception fault) when (fault is SocketException or IOException or OperationCanceledException)
+            {
+                // The member closed the connection, or the burst's time is over.
+            }
+
+            Bursts++;
+            if (_stalled.Count > StalledMax)
+                _stalled.Dequeue().ForEach(socket => socket.Dispose());
+        }
+    }
+
+    public void Dispose()
+    {
+        foreach (Socket socket in _stalled.SelectMany(sockets => sockets))
+            socket.Dispose();
+    }
+
+    private static async Task<Socket> ConnectAsync(string address, List<Socket> sockets, CancellationToken cancelled)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(true, 0) };
+        sockets.Add(socket);
+        await socket.ConnectAsync(IPEndPoint.Parse(address), cancelled);
+        return socket;
+    }
+
+    private static void WriteCall(MemoryStream first, MemoryStream later, int stream, ExtremeCall call, Manner manner)
+    {
+        first.Write(RawHttp2.Call(stream, call.Path));
+        using var body = new MemoryStream();
+        foreach (IMessage message in call.Messages)
+            body.Write(RawHttp2.GrpcFrame(message.ToByteArray()));
+        int length = (int)body.Length - (manner == Manner.NeverFinishes ? 1 : 0);
+        for (int at = 0; at < length; at += FrameBytesMax)
+        {
+            int end = Math.Min(at + FrameBytesMax, length);
+            byte flags = end == body.Length ? RawHttp2.EndStream : (byte)0;
+            (at < StreamWindowBytes ? first : later)
+                .Write(RawHttp2.Frame(RawHttp2.Data, flags, stream, body.GetBuffer().AsSpan(at..end)));
+        }
+
+        if (manner == Manner.Resets)
+            first.Write(RawHttp2.Frame(RawHttp2.Reset, 0, stream, [0, 0, 0, 8]));
+    }
+
+    private static byte[] JsonRequests(ExtremeRequests requests)
+    {
+        const string Everything = """{"key":"bG9hZC8=","range_end":"bG9hZDA="}""";
+        (string path, string body) = requests.Pick(
+            ("/v3/kv/range", Everything),
+            ("/v3/watch", $$"""{"create_request":{{Everything}}}"""),
+            ("/v3/kv/put", $$"""{"key":"bG9hZC8w","value":"{{new string('A', 1_000_000)}}"}"""),
+            ("/metrics", ""));
+        string request = $"{(body.Length > 0 ? "POST" : "GET")} {path} HTTP/1.1\r\nHost: a\r\n"
+            + $"Content-Length: {body.Length}\r\n\r\n{body}";
+        return Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat(request, body.Length > 1000 ? 1 : 100)));
+    }
+
+    private async Task BurstAsync(ExtremeRequests requests, List<Socket> sockets)
+    {
+        NodeProcess member = members[_random.Next(members.Count)];
+        int kind = _random.Next(20);
+        if (kind == 0)
+        {
+            string address = requests.Pick(member.Endpoint, member.Settings.PeerAddress);
+            await SendToManyAsync(address, 1100, requests.Pick([], RawHttp2.Opening()), sockets);
+        }
+        else if (kind == 1)
+        {
+            await SendToManyAsync(member.Endpoint, requests.Pick(1, 100), JsonRequests(requests), sockets);
+        }
+        else
+        {
+            await SendCallsAsync(member.Endpoint, requests, sockets);
+        }
+    }
+
+    private async Task SendToManyAsync(string address, int count, byte[] bytes, List<Socket> sockets)
+    {
+        // One crowd at a time keeps the test within its own limit on descriptors.
+        foreach (List<Socket> crowd in _stalled.Where(each => each.Count > 1))
+            crowd.ForEach(socket => socket.Dispose());
+        using var limit = new CancellationTokenSource(BurstMax);
+        for (int connection = 0; connection < count; connection++)
+            await (await ConnectAsync(address, sockets, limit.Token)).SendAsync(bytes, limit.Token);
+    }
+
+    private async Task SendCallsAsync(string address, ExtremeRequests requests, List<Socket> sockets)
+    {
+        Manner manner = requests.Pick([Manner.Reads, .. Enum.GetValues<Manner>()]);
+        Func<ExtremeCall> next = requests.NextKind();
+        int count = requests.Pick(1, 30, 1000, 20_000);
+        using MemoryStream first = new(), later = new();
+        first.Write(manner == Manner.GrantsNoWindow ? RawHttp2.Opening() : RawHttp2.Opening(windowBytes: 1 << 30));
+        first.Write(RawHttp2.Frame(RawHttp2.Settings, RawHttp2.Acknowledges, 0, []));
+        int calls = 0;
+        for (; calls < count && first.Length + later.Length < BurstBytesMax; calls++)
+            WriteCall(first, later, (2 * calls) + 1, next(), manner);
+
+        using var limit = new CancellationTokenSource(BurstMax);
+        Socket socket = await ConnectAsync(address, sockets, limit.Token);
+        await socket.SendAsync(first.GetBuffer().AsMemory(0, (int)first.Length), limit.Token);
+        if (later.Length > 0)
+            await UntilWindowAsync(socket, stream: (2 * calls) - 1, limit.Token);
+        await socket.SendAsync(later.GetBuffer().AsMemory(0, (int)later.Length), limit.Token);
+        if (manner == Manner.Vanishes)
+            socket.Dispose();
+        while (manner == Manner.Reads && await socket.ReceiveAsync(_discarded, limit.Token) > 0)
+        {
+            // Read until the burst's time is over.
+        }
+    }
+
+    // Also returns if the member answers the stream instead.
+    private async Task UntilWindowAsync(Socket socket, int stream, CancellationToken cancelled)
+    {
+        await using var frames = new NetworkStream(socket);
+        byte[] head = new byte[RawHttp2.FrameHeaderBytes];
+        do
+        {
+            await frames.ReadExactlyAsync(head, cancelled);
+            await frames.ReadExactlyAsync(_discarded, 0, BinaryPrimitives.ReadInt32BigEndian(head) >>> 8, cancelled);
+        }
+        while (BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(5)) != stream);
+    }
+}

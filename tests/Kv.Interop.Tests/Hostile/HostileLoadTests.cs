@@ -1,0 +1,111 @@
+using System.Globalization;
+using Etcdserverpb;
+using Google.Protobuf;
+using Kv.Interop.Tests.Clusters;
+using Kv.Interop.Tests.Processes;
+using Kv.Interop.Tests.Wire;
+using Kv.Testing;
+
+namespace Kv.Interop.Tests.Hostile;
+
+/// <summary>Runs <see cref="HostileClient"/>s against three members that have the heap of a 512 MiB container and
+/// 1,024 descriptors each. <c>KV_HOSTILE_SECONDS</c> sets the duration.</summary>
+[Collection(MeasuredCollection.Name)]
+public sealed class HostileLoadTests(ITestOutputHelper output)
+{
+    private const int ClientCount = 4;
+    private const long Ttl = 10;
+
+    private static readonly TimeSpan RenewalInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly ByteString Key = ByteString.CopyFromUtf8("kept");
+
+    private static readonly string[] Alarming =
+        [nameof(OutOfMemoryException), "Too many open files", "unexpected exception", "fatal error"];
+
+    private long _revision = 1;
+
+    private static TimeSpan Duration => TimeSpan.FromSeconds(
+        int.Parse(Environment.GetEnvironmentVariable("KV_HOSTILE_SECONDS") ?? "15", CultureInfo.InvariantCulture));
+
+    [Theory]
+    [Seeds(1)]
+    public async Task Members_survive_hostile_clients_and_a_well_behaved_one_keeps_its_lease(int seed)
+    {
+        await using TestCluster cluster =
+            await TestCluster.StartAsync([NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours], Limit);
+        NodeProcess[] members = [.. cluster.Nodes.Values];
+        Task<string?>[] alarms = [.. members.Select(FirstAlarmAsync)];
+        var grant = new LeaseGrantRequest { TTL = Ttl };
+        long lease = (await cluster.AskAsync<LeaseGrantResponse>("m1", "Lease/LeaseGrant", grant)).ID;
+        await cluster.AskAsync<PutResponse>("m1", "KV/Put", new PutRequest { Key = Key, Lease = lease });
+
+        using var stop = new CancellationTokenSource(Duration);
+        Task<int[]> renewing = Task.WhenAll(members.Select(member => RenewAsync(member, lease, stop.Token)));
+        Task<int[]> loading = Task.WhenAll(Enumerable.Range(0, ClientCount)
+            .Select(client => Task.Run(() => LoadAsync((seed * ClientCount) + client, members, stop.Token))));
+        await Task.WhenAny([loading, .. alarms]);
+        await stop.CancelAsync();
+        output.WriteLine($"{(await loading).Sum()} bursts, {(await renewing).Sum()} renewals, revision {_revision}");
+        Assert.All(members, member => Assert.False(member.HasExited, member.Output));
+
+        // Killing makes the members replay their logs.
+        foreach (NodeProcess member in members)
+            await cluster.KillAsync(member.Settings.Name);
+        Assert.All(await Task.WhenAll(alarms), alarm => Assert.True(alarm is null, alarm));
+        await using TestCluster again =
+            await TestCluster.ResumeAsync(NodeProgram.Ours, members.Select(member => member.Settings));
+        foreach (string name in again.Nodes.Keys)
+            Assert.Single((await again.AskAsync<RangeResponse>(name, "KV/Range", new RangeRequest { Key = Key })).Kvs);
+    }
+
+    private static NodeSettings Limit(NodeSettings settings) => settings with
+    {
+        Limits = ["--nofile=1024"],
+        Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = $"{384 << 20:x}" },
+        Extra = [$"--max-txn-ops={ExtremeRequests.TxnOperationsMax}", "--auto-compaction-retention=1m"],
+    };
+
+    // Completes with null when the member exits without such a line.
+    private static async Task<string?> FirstAlarmAsync(NodeProcess member)
+    {
+        string? alarm = null;
+        await member.WaitForOutputAsync(
+            line => Alarming.Any(text => line.Contains(text, StringComparison.Ordinal)) && (alarm ??= line) is not null,
+            Timeout.InfiniteTimeSpan);
+        return alarm;
+    }
+
+    private async Task<int> LoadAsync(int seed, NodeProcess[] members, CancellationToken stop)
+    {
+        using var client = new HostileClient(seed, members, () => Volatile.Read(ref _revision));
+        await client.RunAsync(stop);
+        return client.Bursts;
+    }
+
+    // Like a real client, it keeps its connection and tries again after an error.
+    private async Task<int> RenewAsync(NodeProcess member, long lease, CancellationToken stop)
+    {
+        using var client = new ApiClient(member.Url);
+        using var timer = new PeriodicTimer(RenewalInterval);
+        int renewals = 0;
+        do
+        {
+            try
+            {
+                LeaseKeepAliveResponse kept = await client
+                    .CallAsync<LeaseKeepAliveResponse>("Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = lease })
+                    .WaitAsync(stop);
+                Assert.True(kept.TTL == Ttl, $"The lease expired.\n{member.Output}");
+                Volatile.Write(ref _revision, kept.Header.Revision);
+                renewals++;
+            }
+            catch (Exception fault)
+                when (fault is ApiException or HttpRequestException or IOException or OperationCanceledException)
+            {
+                output.WriteLine($"{member.Settings.Name}: {fault.Message}");
+            }
+        }
+        while (await timer.WaitForNextTickAsync(CancellationToken.None) && !stop.IsCancellationRequested);
+        return renewals;
+    }
+}
