@@ -61,10 +61,11 @@ internal static class ServerHost
         return application;
     }
 
-    // Kestrel must come from the container. Constructed directly, it gets a memory pool that never reuses buffers.
+    // Kestrel must come from the container. Constructed directly, it cannot be given a memory pool.
     private static void AddKestrel(WebApplicationBuilder builder, GrpcServerOptions options)
     {
         builder.WebHost.UseKestrelCore();
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(BlockPool.Instance);
         ServiceDescriptor kestrel = builder.Services.Single(service => service.ServiceType == typeof(IServer));
         builder.Services.Remove(kestrel);
         builder.Services.AddKeyedSingleton(typeof(IServer), HttpProtocols.Http1, kestrel.ImplementationType!);

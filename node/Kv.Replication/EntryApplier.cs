@@ -19,6 +19,8 @@ public sealed class EntryApplier(
     SnapshotFiles snapshots,
     IApplyObserver? observer = null) : IStateMachine
 {
+    private const int UnsentBytesMax = 1 << 20;
+
     private readonly ForwardedRequests _forwarded = new();
     private readonly ConfApplier _confApplier = new(store, conf, inbox);
     private ulong _alreadyApplied = store.Backend.ConsistentIndex;
@@ -69,6 +71,10 @@ public sealed class EntryApplier(
         {
             ApplyEntry(entry, answered);
             bytes += entry.Bytes;
+            if (answered.ResponseBytes < UnsentBytesMax)
+                continue;
+            answered.Send();
+            answered = new Completions();
         }
 
         if (answered.Count > 0)

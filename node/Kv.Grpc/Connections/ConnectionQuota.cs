@@ -24,14 +24,19 @@ public enum ConnectionLimit
 /// <param name="bytesMax">The memory that their streams and buffers may hold together.</param>
 public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax = long.MaxValue)
 {
+    // A lowered limit never goes below this divisor of the usual one.
+    private const int AllowedPartMin = 16;
+
     private readonly Lock _gate = new();
     private readonly HashSet<ConnectionSlot> _slots = [];
     private readonly long[] _refused = new long[Enum.GetValues<ConnectionLimit>().Length];
     private long _bytes;
+    private long _withheld;
 
     public int CountMax => countMax;
 
-    public long BytesMax => bytesMax;
+    /// <summary>The current limit on <see cref="Bytes"/>; see <see cref="Allow"/>.</summary>
+    public long BytesMax => bytesMax - Volatile.Read(ref _withheld);
 
     /// <summary>Takes the connections that do not fit. They serve only probes, scrapes and unary priority calls, and
     /// move to this quota when it has room.</summary>
@@ -50,11 +55,20 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
     }
 
     /// <summary>The memory that the connections hold, each rounded down to <see cref="ConnectionSlot.GrainBytes"/>.
-    /// </summary>
+    /// It includes calls that outlive their connection.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>How often this limit has closed a connection or rejected a call.</summary>
     public long Refused(ConnectionLimit limit) => Interlocked.Read(ref _refused[(int)limit]);
+
+    /// <summary>Lowers the limit on memory while the process needs it for something else, or raises it again, at most
+    /// to where it started. Connections are closed until the rest fit.</summary>
+    public void Allow(long bytes)
+    {
+        Volatile.Write(ref _withheld, bytesMax - Math.Clamp(bytes, bytesMax / AllowedPartMin, bytesMax));
+        if (Bytes > BytesMax)
+            EvictLargest();
+    }
 
     /// <param name="abort">Closes the socket at once.</param>
     internal ConnectionSlot Admit(EndPoint? remote, Action abort)
@@ -98,7 +112,7 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
 
     internal void AddBytes(long bytes)
     {
-        if (Interlocked.Add(ref _bytes, bytes) > bytesMax && bytes > 0)
+        if (Interlocked.Add(ref _bytes, bytes) > BytesMax && bytes > 0)
             EvictLargest();
     }
 
@@ -145,7 +159,7 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
         lock (_gate)
         {
             List<ConnectionSlot> open = [.. Slots().Where(slot => !slot.IsEvicted)];
-            while (open.Sum(slot => slot.Bytes) > bytesMax && open.MaxBy(slot => slot.Bytes) is { } largest)
+            while (open.Sum(slot => slot.Bytes) > BytesMax && open.MaxBy(slot => slot.Bytes) is { } largest)
             {
                 open.Remove(largest);
                 largest.Evict(ConnectionLimit.Memory);

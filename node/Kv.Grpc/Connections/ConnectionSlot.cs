@@ -12,8 +12,9 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
 
     private const int GrainBits = 15;
 
-    // Above this, the connection's new calls are rejected, so that a busy client need not lose its connection.
-    private readonly long _fullBytes = quota.BytesMax / 4 * 3;
+    // A connection with a few calls holds less.
+    private const int ModestBytes = 256 * 1024;
+
     private long _bytes;
     private long _usedAt = Stopwatch.GetTimestamp();
     private int _requests;
@@ -31,7 +32,12 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
 
     public long Bytes => Volatile.Read(ref _bytes);
 
-    public bool IsFull => Bytes > _fullBytes;
+    /// <summary>Whether new calls should be rejected, so that a busy client need not lose its connection.</summary>
+    public bool IsFull => Bytes > quota.BytesMax / 4 * 3 || IsCrowded;
+
+    /// <summary>Whether even priority calls should be rejected. The port stays over its limit while the calls of closed
+    /// connections wait for the Raft log, and closing more connections would not help.</summary>
+    public bool IsCrowded => Bytes > ModestBytes && quota.Bytes > quota.BytesMax;
 
     /// <summary>Whether a request other than a gRPC call is in progress.</summary>
     public bool IsBusy => Volatile.Read(ref _requests) > 0;
@@ -41,7 +47,8 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
 
     public bool IsEvicted => Volatile.Read(ref _isEvicted) != 0;
 
-    /// <summary>Called once when the connection must close. Must not block.</summary>
+    /// <summary>Called once when the connection must close. Must not block. By default, the socket is aborted.
+    /// </summary>
     public Action? OnEvicted { get; set; }
 
     public void BeginRequest() => Interlocked.Increment(ref _requests);
@@ -75,7 +82,7 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
         if (Interlocked.Exchange(ref _isEvicted, 1) != 0)
             return;
         quota.CountRefusal(limit, remote);
-        OnEvicted?.Invoke();
+        (OnEvicted ?? abort)();
     }
 
     public void Abort() => abort();

@@ -4,7 +4,6 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -27,6 +26,9 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     // The size of one write to the socket transport. Each write costs a thread switch.
     private const int UnflushedMax = 256 * 1024;
 
+    // After this long, a thread leaves the connection's remaining calls and serves other work first.
+    private const int TimeSliceMilliseconds = 5;
+
     // How long a closing connection waits for its client to read the last frames.
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan EvictedLinger = TimeSpan.FromMilliseconds(100);
@@ -39,6 +41,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     private readonly SessionMemory _memory;
     private readonly Http2Session _session;
     private readonly ConcurrentQueue<Http2Stream> _begun = new();
+    private readonly ConcurrentQueue<Http2Stream> _answered = new();
     private readonly ConcurrentQueue<Http2Stream> _signalled = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Action _onInput;
@@ -67,10 +70,6 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         _backpressure = options.Backpressure;
         _onInput = OnInput;
         _onFlushed = OnFlushed;
-        var pool = connection.Features.Get<IMemoryPoolFeature>()?.MemoryPool;
-        RequestOptions = new PipeOptions(
-            pool, pauseWriterThreshold: 1, resumeWriterThreshold: 1, useSynchronizationContext: false);
-        ResponseOptions = new PipeOptions(pool, useSynchronizationContext: false);
         Features = connection.Features;
         Features.Set(_load);
         Features.Set<IHttpConnectionFeature>(Ends(connection));
@@ -84,10 +83,6 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
 
     public IFeatureCollection Features { get; }
 
-    public PipeOptions RequestOptions { get; }
-
-    public PipeOptions ResponseOptions { get; }
-
     /// <summary>Completes when the connection is closed and its resources are released.</summary>
     public Task Ended => _ended.Task;
 
@@ -97,6 +92,8 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     // Calls wait while the client is behind with reading, because each could add 64 KiB. The thread that runs the I/O
     // loop checks this again afterwards. After the connection has closed, they run to release what they hold.
     private bool MayRunCalls => !_memory.IsClogged || _isOver;
+
+    private bool HasCallsToRun => !_answered.IsEmpty || (!_begun.IsEmpty && MayRunCalls);
 
     public void Start() => Work();
 
@@ -152,6 +149,8 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     /// </summary>
     public void Queue(Http2Stream stream) => _begun.Enqueue(stream);
 
+    public void QueueAnswered(Http2Stream stream) => _answered.Enqueue(stream);
+
     /// <summary>Schedules the connection's work on the thread pool. All work that arrives before it runs is handled in
     /// one batch.</summary>
     public void Wake()
@@ -189,6 +188,13 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         };
     }
 
+    private static Task Refuse(Http2Stream stream)
+    {
+        const int RefusedStream = 7; // tells the client that the call was not processed
+        stream.Reset(RefusedStream);
+        return Task.CompletedTask;
+    }
+
     private void OnInput()
     {
         _isInputHere = true;
@@ -209,26 +215,32 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
 
     private void Work()
     {
+        long until = Environment.TickCount64 + TimeSliceMilliseconds;
         do
         {
-            RunCalls();
+            RunCalls(until);
             RunIoLoop();
+            if (!HasCallsToRun)
+                return;
         }
-        while (!_begun.IsEmpty && MayRunCalls);
+        while (Environment.TickCount64 < until);
+        Wake();
     }
 
-    private void RunCalls()
+    private void RunCalls(long until)
     {
         bool isHelped = false;
-        while (MayRunCalls && _begun.TryDequeue(out Http2Stream? stream))
+        while (_answered.TryDequeue(out Http2Stream? stream) || (MayRunCalls && _begun.TryDequeue(out stream)))
         {
-            if (!isHelped && !_begun.IsEmpty)
+            if (!isHelped && HasCallsToRun)
             {
                 Wake(); // this call may be slow, so let another thread run the rest
                 isHelped = true;
             }
 
             Run(stream);
+            if (Environment.TickCount64 >= until)
+                return;
         }
     }
 
@@ -240,9 +252,9 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         Task answering;
         try
         {
-            answering = call.WaitedFor is null
-                ? _application.ProcessRequestAsync(call)
-                : call.Entry!.InvokeAsync(call);
+            answering = call.WaitedFor is not null ? call.Entry!.InvokeAsync(call)
+                : Slot.IsEvicted ? Refuse(stream)
+                : _application.ProcessRequestAsync(call);
         }
         catch (Exception fault)
         {

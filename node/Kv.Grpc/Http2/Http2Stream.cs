@@ -35,6 +35,11 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     IHttpResponseBodyFeature, IHttpResponseTrailersFeature, IHttpRequestLifetimeFeature, IHttpResetFeature,
     IResumableStream
 {
+    private static readonly PipeOptions RequestOptions = new(
+        BlockPool.Instance, pauseWriterThreshold: 1, resumeWriterThreshold: 1, useSynchronizationContext: false);
+
+    private static readonly PipeOptions ResponseOptions = new(BlockPool.Instance, useSynchronizationContext: false);
+
     private readonly RequestBody _request;
     private readonly HttpRequestFeature _requestFeature;
     private readonly Answer _answer;
@@ -55,8 +60,8 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     {
         Connection = connection;
         Slot = slot;
-        _request = new RequestBody(connection.RequestOptions);
-        Response = new ResponseBody(this, connection.ResponseOptions);
+        _request = new RequestBody(RequestOptions);
+        Response = new ResponseBody(this, ResponseOptions);
         _requestFeature = new HttpRequestFeature { Protocol = HttpProtocol.Http2, Headers = RequestHeaders };
         _answer = new Answer { Headers = ResponseHeaders };
         _onAnswered = () => Connection.OnAnswered(this, _call!, _answering, _callBytes);
@@ -311,6 +316,8 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     // The members below are thread-safe.
 
     public void Queue() => Connection.Queue(this);
+
+    public void QueueAnswered() => Connection.QueueAnswered(this);
 
     public void WakeConnection() => Connection.Wake();
 

@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 using Grpc.Core;
 using Kv.Grpc.Wire;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc.Local;
 
@@ -14,20 +13,28 @@ internal sealed class LocalCall<TRequest, TResponse>
     where TRequest : class
     where TResponse : class
 {
+    // The pipes, the handler and the objects of both sides.
+    private const int CallBytes = 16 * 1024;
+
     private readonly Method<TRequest, TResponse> _method;
+    private readonly CallOrigin _origin;
     private readonly LocalExchange _exchange;
     private readonly CancellationToken _given;
     private readonly CancellationTokenRegistration _giveUp;
     private readonly ReadingContext _reading = new();
     private TResponse? _current;
     private bool _isOver;
+    private long _charged;
+    private long _pieceBytesMax;
 
-    public LocalCall(Method<TRequest, TResponse> method, in CallOptions options, ITlsConnectionFeature? certificate)
+    public LocalCall(Method<TRequest, TResponse> method, in CallOptions options, CallOrigin origin)
     {
         _method = method;
-        _exchange = new LocalExchange(method.FullName, HeadersOf(options), certificate);
+        _exchange = new LocalExchange(method.FullName, HeadersOf(options), origin);
+        _origin = origin;
         _given = options.CancellationToken;
         _giveUp = _given.UnsafeRegister(static exchange => ((LocalExchange)exchange!).CancelCall(), _exchange);
+        Charge(CallBytes);
     }
 
     public TResponse Current => _current ?? throw new InvalidOperationException("No current element is available.");
@@ -68,9 +75,13 @@ internal sealed class LocalCall<TRequest, TResponse>
     {
         using CancellationTokenRegistration giveUp = cancellationToken.UnsafeRegister(
             static exchange => ((LocalExchange)exchange!).CancelCall(), _exchange);
+        _current = null;
+        ChargeFor(responseBytes: 0);
         while (!_isOver)
         {
             ReadResult read = await ReadAsync(cancellationToken);
+            if (MessageFrame.TryReadLength(read.Buffer, Unlimited, out uint length))
+                ChargeFor(length);
             if (MessageFrame.TryRead(read.Buffer, Unlimited, out MessageFrame frame))
             {
                 _current = _reading.Deserialize(_method.ResponseMarshaller, frame.Payload);
@@ -81,7 +92,6 @@ internal sealed class LocalCall<TRequest, TResponse>
             WaitForMore(read);
         }
 
-        _current = null;
         RequireSuccess();
         return false;
     }
@@ -110,6 +120,8 @@ internal sealed class LocalCall<TRequest, TResponse>
     /// bytes that it used.</summary>
     public async ValueTask<ReadOnlySequence<byte>> ReadSomeAsync(long wanted)
     {
+        _pieceBytesMax = Math.Max(_pieceBytesMax, wanted); // the reader keeps its buffer
+        ChargeFor(_pieceBytesMax);
         while (true)
         {
             ReadResult read = await ReadAsync(CancellationToken.None);
@@ -196,10 +208,29 @@ internal sealed class LocalCall<TRequest, TResponse>
             throw new RpcException(outcome);
     }
 
+    // Stops early if the charge costs the client its connection. A call without a token must run to its end.
+    private void ChargeFor(long responseBytes)
+    {
+        if (_isOver)
+            return;
+        Charge(CallBytes + (responseBytes * _origin.Copies));
+        if (_origin.Slot is not { IsEvicted: true } || !_given.CanBeCanceled)
+            return;
+        Dispose();
+        throw new OperationCanceledException("The client's connection held too much memory.");
+    }
+
+    private void Charge(long bytes)
+    {
+        _origin.Slot?.AddBytes(bytes - _charged);
+        _charged = bytes;
+    }
+
     // Completing the reader unblocks a handler that is waiting for buffer space.
     private void End()
     {
         _isOver = true;
+        Charge(0);
         _exchange.Responses.Complete();
     }
 }

@@ -8,19 +8,29 @@ namespace Kv.Grpc.Local;
 /// </summary>
 public sealed class LocalCallInvoker : CallInvoker
 {
-    private readonly Func<CallApplication> _application;
-    private readonly ITlsConnectionFeature? _certificate;
+    // A response is in the pipe and in its parsed form. As JSON it is also in the text, and in the client's connection.
+    private const int ParsedCopies = 2;
+    private const int JsonCopies = 5;
 
-    internal LocalCallInvoker(Func<CallApplication> application, ITlsConnectionFeature? certificate = null)
+    private readonly Func<CallApplication> _application;
+    private readonly CallOrigin _origin;
+
+    internal LocalCallInvoker(Func<CallApplication> application, CallOrigin? origin = null)
     {
         _application = application;
-        _certificate = certificate;
+        _origin = origin ?? CallOrigin.None;
     }
 
-    /// <summary>Returns an invoker whose calls carry the client certificate of the given incoming call. That call's
-    /// metadata is not forwarded.</summary>
-    public LocalCallInvoker For(ServerCallContext caller) =>
-        new(_application, (caller as GrpcCall)?.Transport.Features?.Get<ITlsConnectionFeature>());
+    /// <summary>Returns an invoker whose calls carry the client certificate of the given incoming call, and are charged
+    /// to its connection. That call's metadata is not forwarded.</summary>
+    public LocalCallInvoker For(ServerCallContext caller) => caller is GrpcCall { Transport: var transport }
+        ? new(_application, new(transport.Features!.Get<ITlsConnectionFeature>(), transport.Payer, ParsedCopies))
+        : this;
+
+    /// <summary>Returns an invoker whose calls are charged to the connection of a client that gets JSON. As in etcd,
+    /// they do not carry its certificate.</summary>
+    public LocalCallInvoker For(PlainHttpCall caller) =>
+        new(_application, new(Certificate: null, caller.Features.Get<ConnectionSlot>(), JsonCopies));
 
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
@@ -29,7 +39,7 @@ public sealed class LocalCallInvoker : CallInvoker
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
-        var call = new LocalCall<TRequest, TResponse>(method, options, _certificate);
+        var call = new LocalCall<TRequest, TResponse>(method, options, _origin);
         call.StartSingle(_application(), request);
         return new AsyncUnaryCall<TResponse>(
             call.ReadOnlyAsync(), NoMetadata, () => call.Status, static () => [], static () => { });
@@ -39,7 +49,7 @@ public sealed class LocalCallInvoker : CallInvoker
     /// too large to buffer.</summary>
     public Task<LocalResponseReader> AnswerAsync(Method<byte[], byte[]> method, CallOptions options, byte[] request)
     {
-        var call = new LocalCall<byte[], byte[]>(method, options, _certificate);
+        var call = new LocalCall<byte[], byte[]>(method, options, _origin);
         call.StartSingle(_application(), request);
         return LocalResponseReader.BeginAsync(call);
     }
@@ -47,7 +57,7 @@ public sealed class LocalCallInvoker : CallInvoker
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
-        var call = new LocalCall<TRequest, TResponse>(method, options, _certificate);
+        var call = new LocalCall<TRequest, TResponse>(method, options, _origin);
         call.StartSingle(_application(), request);
         return new AsyncServerStreamingCall<TResponse>(
             call, NoMetadata, () => call.Status, static () => [], call.Dispose);
@@ -60,7 +70,7 @@ public sealed class LocalCallInvoker : CallInvoker
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options)
     {
-        var call = new LocalCall<TRequest, TResponse>(method, options, _certificate);
+        var call = new LocalCall<TRequest, TResponse>(method, options, _origin);
         call.Start(_application());
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(
             call, call, NoMetadata, () => call.Status, static () => [], call.Dispose);

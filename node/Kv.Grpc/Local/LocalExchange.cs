@@ -13,7 +13,7 @@ namespace Kv.Grpc.Local;
 internal sealed class LocalExchange
     : IRequestBodyPipeFeature, IHttpResponseBodyFeature, IHttpResponseTrailersFeature, IHttpRequestLifetimeFeature
 {
-    private static readonly PipeOptions Options = new(useSynchronizationContext: false);
+    private static readonly PipeOptions Options = new(BlockPool.Instance, useSynchronizationContext: false);
 
     private readonly CancellationTokenSource _aborted = new();
     private readonly Pipe _requests = new(Options);
@@ -22,7 +22,7 @@ internal sealed class LocalExchange
     private readonly FeatureCollection _features = new();
     private bool _isBroken;
 
-    public LocalExchange(string path, IHeaderDictionary headers, ITlsConnectionFeature? certificate)
+    public LocalExchange(string path, IHeaderDictionary headers, CallOrigin origin)
     {
         RequestAborted = _aborted.Token;
         _features.Set<IHttpRequestFeature>(new HttpRequestFeature
@@ -37,8 +37,8 @@ internal sealed class LocalExchange
         _features.Set<IHttpResponseBodyFeature>(this);
         _features.Set<IHttpResponseTrailersFeature>(this);
         _features.Set<IHttpRequestLifetimeFeature>(this);
-        if (certificate is not null)
-            _features.Set(certificate);
+        _features.Set(origin);
+        _features.Set(origin.Certificate);
     }
 
     public CancellationToken RequestAborted { get; set; }

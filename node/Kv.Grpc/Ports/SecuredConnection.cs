@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
@@ -11,26 +10,21 @@ namespace Kv.Grpc;
 
 /// <summary>A connection that has completed its TLS handshake. It has the features by which Kestrel recognizes https.
 /// On close it sends close_notify, so that the client can tell a clean close from a broken connection.</summary>
-internal sealed class SecuredConnection : ConnectionContext, ITlsConnectionFeature, ITlsApplicationProtocolFeature
+internal sealed class SecuredConnection : WrappedConnection, ITlsConnectionFeature, ITlsApplicationProtocolFeature
 {
     // The maximum payload of a TLS record. A smaller buffer would produce more records and more sends.
     private const int BufferBytes = 16 * 1024;
 
     private static readonly TimeSpan CloseNotifyTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly ConnectionContext _plain;
     private readonly SslStream _tls;
 
     public SecuredConnection(ConnectionContext plain, SslStream tls)
+        : base(plain, PipesOf(tls))
     {
-        _plain = plain;
         _tls = tls;
         ClientCertificate = tls.RemoteCertificate as X509Certificate2;
         ApplicationProtocol = tls.NegotiatedApplicationProtocol.Protocol;
-        Transport = new DuplexPipe(
-            PipeReader.Create(
-                tls, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true, useZeroByteReads: true)),
-            PipeWriter.Create(tls, new StreamPipeWriterOptions(minimumBufferSize: BufferBytes, leaveOpen: true)));
         Features.Set<ITlsConnectionFeature>(this);
         Features.Set<ITlsApplicationProtocolFeature>(this);
     }
@@ -45,48 +39,10 @@ internal sealed class SecuredConnection : ConnectionContext, ITlsConnectionFeatu
         ? null
         : ApplicationProtocol.Span.SequenceEqual(SslApplicationProtocol.Http2.Protocol.Span);
 
-    public override IDuplexPipe Transport { get; set; }
-
-    public override string ConnectionId
-    {
-        get => _plain.ConnectionId;
-        set => _plain.ConnectionId = value;
-    }
-
-    public override IFeatureCollection Features => _plain.Features;
-
-    public override IDictionary<object, object?> Items
-    {
-        get => _plain.Items;
-        set => _plain.Items = value;
-    }
-
-    public override CancellationToken ConnectionClosed
-    {
-        get => _plain.ConnectionClosed;
-        set => _plain.ConnectionClosed = value;
-    }
-
-    public override EndPoint? LocalEndPoint
-    {
-        get => _plain.LocalEndPoint;
-        set => _plain.LocalEndPoint = value;
-    }
-
-    public override EndPoint? RemoteEndPoint
-    {
-        get => _plain.RemoteEndPoint;
-        set => _plain.RemoteEndPoint = value;
-    }
-
     public void Speaks(SslApplicationProtocol protocol) => ApplicationProtocol = protocol.Protocol;
 
     public Task<X509Certificate2?> GetClientCertificateAsync(CancellationToken cancellationToken) =>
         Task.FromResult(ClientCertificate);
-
-    public override void Abort() => _plain.Abort();
-
-    public override void Abort(ConnectionAbortedException abortReason) => _plain.Abort(abortReason);
 
     public override async ValueTask DisposeAsync()
     {
@@ -97,14 +53,19 @@ internal sealed class SecuredConnection : ConnectionContext, ITlsConnectionFeatu
         }
         catch (TimeoutException)
         {
-            _plain.Abort(); // the client is not reading, so skip close_notify
+            Abort(); // the client is not reading, so skip close_notify
             await farewell;
         }
 
         await _tls.DisposeAsync();
-        await _plain.DisposeAsync();
         await base.DisposeAsync();
     }
+
+    private static DuplexPipe PipesOf(SslStream tls) => new(
+        PipeReader.Create(
+            tls, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true, useZeroByteReads: true)),
+        PipeWriter.Create(
+            tls, new StreamPipeWriterOptions(BlockPool.Instance, minimumBufferSize: BufferBytes, leaveOpen: true)));
 
     private async Task SendCloseNotifyAsync()
     {

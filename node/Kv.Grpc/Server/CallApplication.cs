@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Grpc.Core;
 using Kv.Grpc.Wire;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Abstractions;
 using Microsoft.AspNetCore.Http;
@@ -67,6 +68,7 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
     {
         context.WaitedFor = null;
         context.Share.End();
+        context.ReleaseCharges();
     }
 
     private static async Task InvokeAfterAsync(Task wait, MethodEntry entry, GrpcCall context)
@@ -131,10 +133,10 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         return call.WriteAsync(StatusCodes.Status503ServiceUnavailable, "text/plain", TooManyConnections.Detail + "\n");
     }
 
-    // Unary priority calls always pass, so that an operator can examine and repair a full member.
+    // Unary priority calls pass, so that an operator can examine and repair a full member.
     private Status? Check(ConnectionSlot slot, MethodEntry entry)
     {
-        if (entry.Method.HasPriority && !entry.IsStreaming)
+        if (entry.Method.HasPriority && !entry.IsStreaming && !slot.IsCrowded)
             return null;
         if (slot.IsSpare && !slot.TryPromote())
             return TooManyConnections;
@@ -174,6 +176,11 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         catch (Exception) when (transport.Lifetime.RequestAborted.IsCancellationRequested)
         {
             // The client disconnected, so no response is needed.
+        }
+        catch (Exception gone) when (gone is ConnectionResetException or ConnectionAbortedException
+            || (gone is OperationCanceledException && slot is { IsEvicted: true }))
+        {
+            transport.Reset(); // the same, before the token has fired
         }
         catch (BadHttpRequestException)
         {

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Grpc.Local;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc;
@@ -20,6 +21,10 @@ internal sealed class CallTransport
 
     /// <summary>The connection's share of its port; null for an in-process call.</summary>
     public ConnectionSlot? Slot { get; private set; }
+
+    /// <summary>The connection that is charged for the call's memory. An in-process call has that of its origin.
+    /// </summary>
+    public ConnectionSlot? Payer => Slot ?? Features!.Get<CallOrigin>()?.Slot;
 
     public IHttpRequestFeature Request { get; private set; } = null!;
 

@@ -24,6 +24,7 @@ public sealed class GrpcCall : ServerCallContext
     private Status? _endedWith;
     private WriteOptions? _writeOptions;
     private Action? _resume;
+    private long _charged;
 
     internal GrpcCall()
     {
@@ -31,6 +32,10 @@ public sealed class GrpcCall : ServerCallContext
 
     /// <summary>Whether the client has set a deadline.</summary>
     public bool HasDeadline => _cancellation.HasDeadline;
+
+    /// <summary>Whether the call's connection was closed for holding too much. This is cheaper than the cancellation
+    /// token, and known sooner.</summary>
+    public bool IsAbandoned => Transport.Slot is { IsEvicted: true };
 
     /// <summary>The method being called.</summary>
     public GrpcMethod Called => Entry!.Method;
@@ -176,6 +181,14 @@ public sealed class GrpcCall : ServerCallContext
     /// call must then be rejected.</summary>
     public bool TryHold(long bytes) => Share.TryHold(bytes);
 
+    /// <summary>Charges the call's connection for memory that the handler holds until it returns. Unlike a reservation,
+    /// this cannot lock out other clients: at the limit, the connection that holds the most is closed.</summary>
+    public void Charge(long bytes)
+    {
+        _charged += bytes;
+        Transport.Payer?.AddBytes(bytes);
+    }
+
     /// <summary>Parks the call until an event of its own, as <see cref="WaitingCalls"/> does for a shared one. Unlike
     /// awaiting, this allocates nothing.</summary>
     /// <returns>The action that runs the handler again, or null if the handler must await the event itself.</returns>
@@ -208,6 +221,12 @@ public sealed class GrpcCall : ServerCallContext
         return flushed.IsCompleted
             ? throw new OperationCanceledException("The client disconnected.", CancellationToken)
             : flushed;
+    }
+
+    internal void ReleaseCharges()
+    {
+        if (_charged != 0)
+            Charge(-_charged);
     }
 
     internal void CountReceived(long bytes)
@@ -283,7 +302,7 @@ public sealed class GrpcCall : ServerCallContext
     private void Resume()
     {
         var stream = (IResumableStream)Transport.Features!;
-        stream.Queue();
+        stream.QueueAnswered();
         stream.WakeConnection();
     }
 

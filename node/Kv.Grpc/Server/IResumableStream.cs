@@ -8,5 +8,9 @@ internal interface IResumableStream
     /// <summary>Queues the call. It runs after <see cref="WakeConnection"/> at the latest.</summary>
     void Queue();
 
+    /// <summary>Queues a call whose response already exists. It runs even if the client is behind with reading, because
+    /// the connection is charged for the response only then.</summary>
+    void QueueAnswered();
+
     void WakeConnection();
 }

@@ -22,6 +22,8 @@ internal sealed class TypedRequestBody(GrpcCall call) : PipeReader
         MessageFrame.WritePrefix(frame, isCompressed: false, (uint)message.Length);
         message.CopyTo(frame.AsSpan(MessageFrame.PrefixBytes));
         call.CountReceived(message.Length);
+        if (isSingle && message.Length > CallBudget.SmallBytes)
+            call.Charge(message.Length); // the parsed request lives as long as the call
         call.Requests.Release();
         return new ReadResult(new ReadOnlySequence<byte>(frame), isCanceled: false, isCompleted: isSingle);
     }

@@ -8,7 +8,14 @@ internal sealed class Completions : IThreadPoolWorkItem
 
     public int Count => _settled.Count;
 
-    public void Add(Proposal settled) => _settled.Add(settled);
+    /// <summary>The size of the responses. They count towards a limit until they are sent.</summary>
+    public long ResponseBytes { get; private set; }
+
+    public void Add(Proposal settled)
+    {
+        _settled.Add(settled);
+        ResponseBytes += settled.Reply.Writer.Written.Length;
+    }
 
     public void Send() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
 

@@ -25,6 +25,9 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
     /// <summary>Counts and limits the pending writes.</summary>
     public WriteBacklog Backlog { get; init; } = new(Patience, TimeProvider.System);
 
+    /// <summary>Limits the memory of responses until their proposals are returned. Null means no limit.</summary>
+    public IResponseBudget? Responses { get; init; }
+
     /// <summary>Requests refused so far because applying was too far behind.</summary>
     public long UnappliedRefusals => Interlocked.Read(ref _unappliedRefusals);
 
@@ -33,7 +36,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
     public Proposal Rent()
     {
         if (!_pool.TryDequeue(out Proposal? proposal))
-            return new Proposal();
+            return new Proposal(Responses);
         Interlocked.Decrement(ref _pooled);
         return proposal;
     }
@@ -43,9 +46,11 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
     {
         if (proposal.TryLeaveBacklog())
             Backlog.End();
-        if (!proposal.MayBePooled || Volatile.Read(ref _pooled) >= PooledMax)
+        if (!proposal.MayBePooled)
             return;
         proposal.Clear();
+        if (Volatile.Read(ref _pooled) >= PooledMax)
+            return;
         Interlocked.Increment(ref _pooled);
         _pool.Enqueue(proposal);
     }

@@ -38,9 +38,9 @@ internal static class MemoryLimits
     private const long AppliedBytesMax = 48 << 20;
     private const long SlowMemberBytesMax = 256 << 20;
 
-    // A write's response can take four times its size in memory. It is built in a buffer that grows by doubling, copied
-    // to a second buffer, and then copied to the connection.
+    // The response to a write or a transaction is built in memory. The second share is for all that are being built.
     private const int AnswerPart = 8;
+    private const int BuiltResponsesPart = 6;
 
     private const int CallsLeast = 5000;
     private const int LargeRequestsMin = 16;
@@ -51,6 +51,8 @@ internal static class MemoryLimits
 
     /// <summary>The maximum size of the response to a write.</summary>
     public static long AnswerBytesMax => MemoryBytes / AnswerPart;
+
+    public static long BuiltResponseBytesMax => MemoryBytes / BuiltResponsesPart;
 
     public static long LeasesMax => MemoryBytes / BytesPerLease;
 

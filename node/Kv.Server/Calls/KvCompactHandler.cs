@@ -37,12 +37,12 @@ internal sealed class KvCompactHandler(
         {
             // As in etcd, a repeated physical compaction returns its error only after the earlier compaction has
             // finished.
-            await upkeep.UntilCompactedAsync(request.Revision);
+            await upkeep.UntilCompactedAsync(request.Revision, context.CancellationToken);
             throw;
         }
 
         if (request.Physical)
-            await upkeep.UntilCompactedAsync(request.Revision);
+            await upkeep.UntilCompactedAsync(request.Revision, context.CancellationToken);
         return new CompactionResponse { Header = headers.At(revision) };
     }
 }

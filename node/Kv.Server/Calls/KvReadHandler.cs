@@ -32,12 +32,13 @@ internal sealed class KvReadHandler(
     private const int PieceBytes = 32 * 1024;
     private const int LargePieceBytes = 128 * 1024;
 
-    private static readonly Method<byte[], RangeReply> RangeStreamMethod = new(
-        MethodType.ServerStreaming,
-        "etcdserverpb.KV",
-        "RangeStream",
-        Marshallers.Create(static message => message, static message => message),
-        new Marshaller<RangeReply>(WriteStreamed, static _ => throw new NotSupportedException()));
+    private static readonly Marshaller<byte[]> Raw = Marshallers.Create(static bytes => bytes, static bytes => bytes);
+
+    private static readonly Method<byte[], byte[]> RangeStreamMethod =
+        new(MethodType.ServerStreaming, "etcdserverpb.KV", "RangeStream", Raw, Raw);
+
+    /// <summary>Limits the memory of transactions' responses while they are built. Null means no limit.</summary>
+    public IResponseBudget? Responses { get; init; }
 
     public ValueTask<Status> RangeAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
@@ -53,6 +54,8 @@ internal sealed class KvReadHandler(
         RangeRequestView.TryRead(body, out RangeRequestView range);
         if (!range.IsSerializable && !reads.IsConfirmed)
             return ConfirmAndAnswerAsync(request, call, reply);
+        if (ReadCost.IsLong(store, range.Range))
+            return WaitAndAnswerAsync(round: null, request.ToArray(), call, reply);
 
         using Activity? span = ReadSpan.Begin(ReadSpan.Range, range.IsSerializable);
         return Answer(body, call, reply, span);
@@ -65,33 +68,49 @@ internal sealed class KvReadHandler(
         using Activity? span = ReadSpan.Begin(ReadSpan.Txn, isSerializable);
         if (!isSerializable)
             await reads.ConfirmAsync();
-        KvError error = gate.Identify(call, out Caller caller);
-        if (error == KvError.None)
-            error = gate.CheckTxn(caller, request.Span);
-        int ranges = 0;
-        if (error == KvError.None)
-            error = store.ReadTxn(request.Span, headers.ForReply(), reply, out ranges);
-
-        // An empty transaction succeeds even for an anonymous caller.
-        error = error == KvError.None && caller.IsAnonymous
-            ? gate.CheckTxn(caller, request.Span)
-            : Recheck(caller, error);
-        ReadSpan.End(span, error);
-        observer.OnTxn(call, error, ranges);
-        return GrpcErrors.ToStatus(error);
+        if (!ReadCost.IsLongTxn(store, request.Span))
+            return await AnswerTxn(request.Span, call, reply, span);
+        return await await LongReadLane.Shared.RunAsync(
+            () => AnswerTxn(request.Span, call, reply, span).AsTask(), call.CancellationToken);
     }
 
     /// <summary>Waits until this member has applied everything that was committed before the call.</summary>
     public async ValueTask ConfirmAsync() => await reads.ConfirmAsync();
 
-    public ServerServiceDefinition BindRangeStream() =>
-        ServerServiceDefinition.CreateBuilder().AddMethod(RangeStreamMethod, StreamAsync).Build();
+    public ServerServiceDefinition BindRangeStream() => ServerServiceDefinition.CreateBuilder()
+        .AddMethod(RangeStreamMethod, (byte[] request, IServerStreamWriter<byte[]> _, ServerCallContext context) =>
+            StreamAsync(request, context))
+        .Build();
 
-    private static void WriteStreamed(RangeReply part, SerializationContext context)
+    private ValueTask<Status> AnswerTxn(ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply, Activity? span)
     {
-        context.SetPayloadLength(checked((int)part.EncodedBytes));
-        part.WriteTo(context.GetBufferWriter());
-        context.Complete();
+        call.CancellationToken.ThrowIfCancellationRequested();
+        if (call.IsAbandoned)
+            return new ValueTask<Status>(Status.DefaultCancelled);
+        var built = new ResponseBuffer(Responses);
+        try
+        {
+            KvError error = gate.Identify(call, out Caller caller);
+            if (error == KvError.None)
+                error = gate.CheckTxn(caller, request);
+            int ranges = 0;
+            if (error == KvError.None)
+                error = store.ReadTxn(request, headers.ForReply(), built, out ranges);
+
+            // An empty transaction succeeds even for an anonymous caller.
+            error = error == KvError.None && caller.IsAnonymous
+                ? gate.CheckTxn(caller, request)
+                : Recheck(caller, error);
+            ReadSpan.End(span, error);
+            observer.OnTxn(call, error, ranges);
+            return error == KvError.None
+                ? BuiltResponse.SendAsync(built, call, reply)
+                : new ValueTask<Status>(GrpcErrors.ToStatus(error));
+        }
+        finally
+        {
+            built.Clear();
+        }
     }
 
     private ValueTask<Status> ConfirmAndAnswerAsync(
@@ -111,18 +130,29 @@ internal sealed class KvReadHandler(
         ReadRound round, ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply)
     {
         KvError error = LinearizableReads.ErrorOf(round.Outcome);
-        return error == KvError.None
-            ? Answer(request, call, reply, span: null)
-            : new ValueTask<Status>(GrpcErrors.ToStatus(error));
+        if (error != KvError.None)
+            return new ValueTask<Status>(GrpcErrors.ToStatus(error));
+        if (call.IsAbandoned)
+            return new ValueTask<Status>(Status.DefaultCancelled);
+        return IsLong(request)
+            ? WaitAndAnswerAsync(round: null, request.ToArray(), call, reply)
+            : Answer(request, call, reply, span: null);
     }
 
     private async ValueTask<Status> WaitAndAnswerAsync(
-        ReadRound round, byte[] request, GrpcCall call, MessageWriter reply)
+        ReadRound? round, byte[] request, GrpcCall call, MessageWriter reply)
     {
-        using Activity? span = ReadSpan.Begin(ReadSpan.Range, isSerializable: false);
-        await LinearizableReads.WaitAsync(round);
-        return await Answer(request, call, reply, span);
+        using Activity? span = ReadSpan.Begin(ReadSpan.Range, IsSerializable(request));
+        if (round is not null)
+            await LinearizableReads.WaitAsync(round);
+        if (!IsLong(request))
+            return await Answer(request, call, reply, span);
+        return await await LongReadLane.Shared.RunAsync(
+            () => Answer(request, call, reply, span).AsTask(), call.CancellationToken);
     }
+
+    private bool IsLong(ReadOnlySpan<byte> request) =>
+        RangeRequestView.TryRead(request, out RangeRequestView range) && ReadCost.IsLong(store, range.Range);
 
     private ValueTask<Status> Answer(ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply, Activity? span)
     {
@@ -160,18 +190,21 @@ internal sealed class KvReadHandler(
         using (answer)
         {
             reply.DeclareLength(answer.EncodedBytes);
-            while (true)
-            {
-                int copied = answer.CopyTo(reply.GetSpan(PieceBytesOf(answer)));
-                if (copied == 0)
-                    return Status.DefaultSuccess;
-                reply.Advance(copied);
-                await reply.FlushAsync();
-            }
+            await WritePiecesAsync(answer, reply);
+            return Status.DefaultSuccess;
         }
     }
 
-    private async Task StreamAsync(byte[] request, IServerStreamWriter<RangeReply> responses, ServerCallContext context)
+    private static async ValueTask WritePiecesAsync(RangeReply answer, MessageWriter reply)
+    {
+        while (answer.CopyTo(reply.GetSpan(PieceBytesOf(answer))) is > 0 and var copied)
+        {
+            reply.Advance(copied);
+            await reply.FlushAsync();
+        }
+    }
+
+    private async Task StreamAsync(byte[] request, ServerCallContext context)
     {
         GrpcErrors.ThrowIfRefused(RequestChecks.RangeStream(request));
         bool isSerializable = IsSerializable(request);
@@ -181,19 +214,27 @@ internal sealed class KvReadHandler(
         GrpcErrors.ThrowIfRefused(CheckRange(context, request, out Caller caller));
 
         observer.OnRangeStream();
+        var call = (GrpcCall)context;
         RangeStream stream = store.OpenStream(request, messageBytes);
         for (bool isFirst = true; !stream.IsDone; isFirst = false)
         {
-            Task taken;
-            using (RangeReply part = stream.Next(headers.ForReply()))
+            using (RangeReply part =
+                await LongReadLane.Shared.RunAsync(() => stream.Next(headers.ForReply()), call.CancellationToken))
             {
                 GrpcErrors.ThrowIfRefused(Recheck(caller, part.Error));
-                if (isFirst && stream.HeldBytes > 0 && !((GrpcCall)context).TryHold(stream.HeldBytes))
+                if (isFirst && stream.HeldBytes > 0 && !call.TryHold(stream.HeldBytes))
                     throw GrpcErrors.ToException(KvError.Overloaded);
-                taken = responses.WriteAsync(part, context.CancellationToken);
+                call.CancellationToken.ThrowIfCancellationRequested();
+
+                // A part of the usual size is copied, so that a slow client pins no pages.
+                MessageWriter message = call.BeginMessage(checked((int)part.EncodedBytes));
+                if (part.EncodedBytes <= 2L * messageBytes)
+                    part.WriteTo(message);
+                else
+                    await WritePiecesAsync(part, message);
             }
 
-            await taken; // the part is already copied, so a slow client pins no pages
+            await call.SendAsync();
         }
     }
 

@@ -34,7 +34,7 @@ internal sealed class KvWriteHandler(
     public ValueTask<Status> PutAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
         if (call.WaitedFor is Proposal done)
-            return new ValueTask<Status>(Answer(done, done.Error, _puts, call, reply));
+            return AnswerAsync(done, done.Error, _puts, call, reply);
         KvError unknown = gate.Identify(call, out Caller caller);
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(LoggedRequest.PutField, request, id, caller.UserName, caller.AuthRevision);
@@ -50,7 +50,7 @@ internal sealed class KvWriteHandler(
     public ValueTask<Status> DeleteRangeAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
         if (call.WaitedFor is Proposal done)
-            return new ValueTask<Status>(Answer(done, done.Error, _deletes, call, reply));
+            return AnswerAsync(done, done.Error, _deletes, call, reply);
         KvError unknown = gate.Identify(call, out Caller caller);
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(
@@ -67,7 +67,7 @@ internal sealed class KvWriteHandler(
     public ValueTask<Status> TxnAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
         if (call.WaitedFor is Proposal done)
-            return new ValueTask<Status>(Answer(done, done.Error, _txns, call, reply));
+            return AnswerAsync(done, done.Error, _txns, call, reply);
         KvError unknown = gate.Identify(call, out Caller caller);
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(LoggedRequest.TxnField, request, id, caller.UserName, caller.AuthRevision);
@@ -146,17 +146,24 @@ internal sealed class KvWriteHandler(
     {
         KvError error = await outcome;
         trace?.End(entry, proposal.AppliedAt, error);
-        return Answer(proposal, error, times, call, reply);
+        return await AnswerAsync(proposal, error, times, call, reply);
     }
 
-    private Status Answer(Proposal proposal, KvError error, OutcomeHistogram times, GrpcCall call, MessageWriter reply)
+    private ValueTask<Status> AnswerAsync(
+        Proposal proposal, KvError error, OutcomeHistogram times, GrpcCall call, MessageWriter reply)
     {
         call.DoneAt = proposal.AppliedAt;
         observer.OnEnded(times, call.BegunAt, proposal.AppliedAt, error);
-        if (error == KvError.None)
-            reply.Write(proposal.Reply.Encoded);
-        proposer.Return(proposal);
-        return GrpcErrors.ToStatus(error);
+        try
+        {
+            return error == KvError.None
+                ? BuiltResponse.SendAsync(proposal.Reply.Writer, call, reply)
+                : new ValueTask<Status>(GrpcErrors.ToStatus(error));
+        }
+        finally
+        {
+            proposer.Return(proposal);
+        }
     }
 
     private async ValueTask<Status> RefuseAsync(KvError error)

@@ -71,6 +71,7 @@ internal sealed class LeaseGrpcService(
     {
         Caller caller = gate.RequireUser(context);
         await reads.ConfirmAsync();
+        context.CancellationToken.ThrowIfCancellationRequested(); // listing the keys is costly
         LeaseTimeToLiveResponse response = await desk.TimeToLiveAsync(request, context.CancellationToken);
         response.Header = headers.Now();
         if (!gate.IsRoot(caller))

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Grpc;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Consensus;
@@ -26,6 +27,9 @@ internal sealed class MaintenanceGrpcService(
     string version) : Maintenance.MaintenanceBase
 {
     private const int SnapshotPieceBytes = 64 * 1024;
+
+    private readonly OneAtATime _hashes = new();
+    private readonly OneAtATime _defragmentations = new();
 
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
@@ -75,6 +79,7 @@ internal sealed class MaintenanceGrpcService(
     public override async Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context)
     {
         gate.RequireRoot(context);
+        using OneAtATime.Exit exit = await _defragmentations.EnterAsync(context.CancellationToken);
         await upkeep.ShrinkAsync(context.CancellationToken);
         return new DefragmentResponse();
     }
@@ -82,12 +87,14 @@ internal sealed class MaintenanceGrpcService(
     public override async Task<HashResponse> Hash(HashRequest request, ServerCallContext context)
     {
         gate.RequireRoot(context);
+        using OneAtATime.Exit exit = await _hashes.EnterAsync(context.CancellationToken);
         return new HashResponse { Hash = await upkeep.HashAsync(), Header = headers.Now() };
     }
 
     public override async Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context)
     {
         gate.RequireRoot(context);
+        using OneAtATime.Exit exit = await _hashes.EnterAsync(context.CancellationToken);
         KeyValueHash hash = await upkeep.HashKvAsync(request.Revision);
         return new HashKVResponse
         {
@@ -104,12 +111,14 @@ internal sealed class MaintenanceGrpcService(
         SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {
         gate.RequireRoot(context);
+        ((GrpcCall)context).Charge(SnapshotPieceBytes);
         using SnapshotReader read = await upkeep.BeginSnapshotAsync();
         using var sum = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        context.CancellationToken.ThrowIfCancellationRequested();
+        byte[] piece = new byte[SnapshotPieceBytes];
         for (long offset = 0; offset < read.Bytes;)
         {
-            byte[] piece = new byte[Math.Min(SnapshotPieceBytes, read.Bytes - offset)];
-            int length = read.Read(offset, piece);
+            int length = read.Read(offset, piece.AsSpan(0, (int)Math.Min(piece.Length, read.Bytes - offset)));
             sum.AppendData(piece, 0, length);
             offset += length;
             await SendAsync(responseStream, piece.AsMemory(0, length), read.Bytes - offset, context);

@@ -118,7 +118,7 @@ internal static class FlagList
             "one call per 32 KiB of memory, but at least 5000. These methods are not counted: " +
             $"{ApiMethods.PriorityNames}. Not an etcd flag."),
         Count("max-bytes-in-flight", "0",
-            "Maximum total size in bytes of requests and responses in flight; only those above 4 KiB are counted. A " +
+            "Maximum total size in bytes of requests above 4 KiB and responses above 64 KiB that are in flight. A " +
             "call that would exceed the limit is refused. 0 means a twelfth of the memory. Not an etcd flag."),
         Count("max-connection-bytes-in-flight", "0",
             "Like --max-bytes-in-flight, but for one client connection. 0 means half of that limit. Not an etcd flag."),

@@ -39,12 +39,11 @@ internal sealed class ElectionGrpcService(LocalCallInvoker server) : Election.El
         {
             while (true)
             {
-                RangeResponse first = await line.FirstAsync(cancelled);
-                WatchedKey leader = first.Kvs.Count > 0
-                    ? new WatchedKey(first.Header, first.Kvs[0], IsDeleted: false)
-                    : await line.NextPutAsync(first.Header.Revision, cancelled);
-                await responseStream.WriteAsync(Tell(leader), cancelled);
-                await FollowAsync(store, leader, responseStream, cancelled);
+                (ByteString key, long revision) = await SendLeaderAsync(line, responseStream, cancelled);
+                using var events = new KeyEventReader(store, key, ByteString.Empty, revision + 1, cancelled);
+                while (await TrySendChangeAsync(events, responseStream, cancelled))
+                {
+                }
             }
         }
         catch (RpcException)
@@ -53,17 +52,30 @@ internal sealed class ElectionGrpcService(LocalCallInvoker server) : Election.El
         }
     }
 
-    private static async Task FollowAsync(
-        LocalStoreClient store, WatchedKey leader, IServerStreamWriter<LeaderResponse> responses,
-        CancellationToken cancelled)
+    // Sending is in methods of its own, so that an observer holds no value while it waits.
+    private static async Task<(ByteString Key, long Revision)> SendLeaderAsync(
+        WaiterQueue line, IServerStreamWriter<LeaderResponse> responses, CancellationToken cancelled)
     {
-        using var events = new KeyEventReader(
-            store, leader.Kv.Key, ByteString.Empty, leader.Header.Revision + 1, cancelled);
-        while (await events.NextAsync() is { IsDeleted: false } changed)
-            await responses.WriteAsync(Tell(changed), cancelled);
+        RangeResponse first = await line.FirstAsync(cancelled);
+        WatchedKey leader = first.Kvs.Count > 0
+            ? new WatchedKey(first.Header, first.Kvs[0], IsDeleted: false)
+            : await line.NextPutAsync(first.Header.Revision, cancelled);
+        await SendAsync(leader, responses, cancelled);
+        return (leader.Kv.Key, leader.Header.Revision);
     }
 
-    private static LeaderResponse Tell(WatchedKey leader) => new() { Header = leader.Header, Kv = leader.Kv };
+    private static async Task<bool> TrySendChangeAsync(
+        KeyEventReader events, IServerStreamWriter<LeaderResponse> responses, CancellationToken cancelled)
+    {
+        WatchedKey changed = await events.NextAsync();
+        if (!changed.IsDeleted)
+            await SendAsync(changed, responses, cancelled);
+        return !changed.IsDeleted;
+    }
+
+    private static Task SendAsync(
+        WatchedKey leader, IServerStreamWriter<LeaderResponse> responses, CancellationToken cancelled) =>
+        responses.WriteAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancelled);
 
     private static LeaderKey Require(LeaderKey? leader) => leader ?? throw CoordinationErrors.Refuse(LeaderMissing);
 
@@ -81,11 +93,12 @@ internal sealed class ElectionGrpcService(LocalCallInvoker server) : Election.El
         });
         var own = new LeaderKey { Name = request.Name, Key = key, Rev = entered.Header.Revision, Lease = lease };
         KeyValue? before = entered.Succeeded ? null : entered.Responses[0].ResponseRange.Kvs[0];
-        if (before is not null)
-            own.Rev = before.CreateRevision;
+        bool hasOtherValue = before is not null && !before.Value.Equals(request.Value);
+        own.Rev = before?.CreateRevision ?? own.Rev;
+        before?.Value = ByteString.Empty; // the response is held during the wait
         try
         {
-            if (before is not null && !before.Value.Equals(request.Value))
+            if (hasOtherValue)
                 await ProclaimAsync(store, own, lease, request.Value);
         }
         catch (RpcException)

@@ -19,11 +19,12 @@ internal sealed class LockGrpcService(LocalCallInvoker server) : V3lockpb.Lock.L
     private static TxnRequest Enter(ByteString key, long lease, WaiterQueue line)
     {
         var first = new RequestOp { RequestRange = line.First() };
+        first.RequestRange.KeysOnly = true; // the response is held during the wait
         return new TxnRequest
         {
             Compare = { Conditions.WasCreatedAt(key, revision: 0) },
             Success = { new RequestOp { RequestPut = new PutRequest { Key = key, Lease = lease } }, first },
-            Failure = { new RequestOp { RequestRange = new RangeRequest { Key = key } }, first },
+            Failure = { new RequestOp { RequestRange = new RangeRequest { Key = key, KeysOnly = true } }, first },
         };
     }
 

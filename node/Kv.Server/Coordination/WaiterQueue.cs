@@ -34,6 +34,7 @@ internal sealed class WaiterQueue(LocalStoreClient store, ByteString name)
         while (true)
         {
             RangeRequest before = Oldest(RangeRequest.Types.SortOrder.Descend, createdMax: revision - 1);
+            before.KeysOnly = true; // the response is held during the wait
             RangeResponse found = await store.RangeAsync(before, cancelled);
             if (found.Kvs.Count == 0)
                 return;

@@ -42,7 +42,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
 
         if (WebSocketUpgrade.IsWanted(http))
         {
-            await new WebSocketGateway(calls, BodyBytesMax).AnswerAsync(http, route);
+            await new WebSocketGateway(calls.For(http), BodyBytesMax).AnswerAsync(http, route);
             return;
         }
 
@@ -97,7 +97,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
     private async Task AnswerOneAsync(PlainHttpCall http, GatewayRoute route)
     {
         byte[] request = await Body(http, route).ReadAsync() ?? [];
-        using LocalResponseReader answer = await calls.AnswerAsync(route.Method, Options(http), request);
+        using LocalResponseReader answer = await calls.For(http).AnswerAsync(route.Method, Options(http), request);
         if (answer.Length > WholeBytesMax)
         {
             await PassOnAsync(http, route, answer);
@@ -135,7 +135,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.Cancelled, stop);
         CallOptions options = Options(http).WithCancellationToken(ended.Token);
         using AsyncServerStreamingCall<byte[]> call =
-            calls.AsyncServerStreamingCall(route.Method, host: null, options, request);
+            calls.For(http).AsyncServerStreamingCall(route.Method, host: null, options, request);
         await PassOnAsync(http, route, call.ResponseStream);
     }
 
@@ -145,7 +145,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.Cancelled, stop);
         CallOptions options = Options(http).WithCancellationToken(ended.Token);
         using AsyncDuplexStreamingCall<byte[], byte[]> call =
-            calls.AsyncDuplexStreamingCall(route.Method, host: null, options);
+            calls.For(http).AsyncDuplexStreamingCall(route.Method, host: null, options);
         var body = new JsonBodyReader(http, http.RequestBody, route.Request, BodyBytesMax, ended.Token);
         Task<Exception?> sending = SendAsync(body, call.RequestStream, ended);
         try

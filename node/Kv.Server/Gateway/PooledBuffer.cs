@@ -3,10 +3,11 @@ using System.Buffers;
 namespace Kv.Server.Gateway;
 
 /// <summary>A contiguous buffer from the shared pool, so that an idle stream keeps no memory and a busy one makes no
-/// garbage.</summary>
+/// garbage. Large arrays are not pooled, because the pool would keep dozens of each size.</summary>
 internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 {
     private const int FirstBytes = 4096;
+    private const int PooledBytesMax = 256 * 1024;
 
     private byte[] _bytes = ArrayPool<byte>.Shared.Rent(FirstBytes);
     private int _length;
@@ -22,9 +23,11 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         int needed = _length + Math.Max(sizeHint, 1);
         if (needed > _bytes.Length)
         {
-            byte[] larger = ArrayPool<byte>.Shared.Rent(needed); // rounds up to a power of two
+            byte[] larger = needed <= PooledBytesMax
+                ? ArrayPool<byte>.Shared.Rent(needed) // rounds up to a power of two
+                : GC.AllocateUninitializedArray<byte>(Math.Max(needed, _length + (_length / 2)));
             Written.CopyTo(larger);
-            ArrayPool<byte>.Shared.Return(_bytes);
+            Return();
             _bytes = larger;
         }
 
@@ -33,7 +36,13 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 
     public void Dispose()
     {
-        ArrayPool<byte>.Shared.Return(_bytes);
+        Return();
         (_bytes, _length) = ([], 0);
+    }
+
+    private void Return()
+    {
+        if (_bytes.Length <= PooledBytesMax)
+            ArrayPool<byte>.Shared.Return(_bytes);
     }
 }

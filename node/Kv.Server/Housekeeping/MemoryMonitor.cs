@@ -13,6 +13,9 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private const double CollectShare = 0.8;
     private const double FullShare = 0.7;
 
+    // The connections may fill the heap up to this share.
+    private const double ConnectionsShare = 0.8;
+
     // Forced collections take at most a twentieth of the time.
     private const int CollectionSpacing = 20;
 
@@ -41,6 +44,11 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private long _allocatedAtSweep;
     private long _committedAfterTrim;
     private long _rejected;
+    private long _usedByOthers;
+
+    /// <summary>The client connections. The other limits add up to more than the heap, so these get what is left.
+    /// </summary>
+    public ConnectionQuota Connections { get; init; } = new();
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
@@ -65,6 +73,7 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         TimeSpan due = isUrgent ? _nextUrgentCollection : _nextCollection;
         if (Now >= due && (budget.IsMemoryFull || heap.UsedBytes > heap.LimitBytes * CollectShare))
             CheckFullness();
+        LimitConnections();
         if (Now >= _nextSweep)
             Sweep();
         if (Now < _nextReview)
@@ -81,12 +90,20 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         _nextCollection = start + ((Now - start) * CollectionSpacing);
         _nextUrgentCollection = start + ((Now - start) * UrgentSpacing);
         long used = heap.UsedBytes;
+        _usedByOthers = used - Connections.Bytes;
         bool isFull = used > heap.LimitBytes * FullShare;
         if (isFull && !budget.IsMemoryFull)
             MemoryLog.NearlyFull(log, heap.LimitBytes, used);
         else if (!isFull && budget.IsMemoryFull)
             MemoryLog.Available(log, heap.LimitBytes, used);
         budget.IsMemoryFull = isFull;
+    }
+
+    // Between collections, the heap's size includes garbage, so it can only show that the others have shrunk.
+    private void LimitConnections()
+    {
+        _usedByOthers = Math.Min(_usedByOthers, heap.UsedBytes - Connections.Bytes);
+        Connections.Allow((long)(heap.LimitBytes * ConnectionsShare) - _usedByOthers);
     }
 
     // Under a light load, the runtime lets old garbage pile up for many minutes. The cost of a collection grows with

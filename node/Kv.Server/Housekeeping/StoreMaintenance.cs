@@ -27,8 +27,10 @@ internal sealed class StoreMaintenance(
     // defragmentation.
     private static readonly TimeSpan ReadersTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>The page file's storage version. Empty for etcd versions before 3.6, which do not record it. Earlier
-    /// releases of kv-node did not record it either when the cluster version rose.</summary>
+    private readonly OneAtATime _compactionPolls = new();
+
+    /// <summary>The page file's storage version. Empty for etcd versions before 3.6, which do not record it. A file
+    /// from kv-node may lack it too, and then has the cluster's version.</summary>
     public string StorageVersion =>
         store.Backend.TryGet(StoreBucket.Meta, "storageVersion"u8, out byte[] version)
             ? Encoding.ASCII.GetString(version)
@@ -97,11 +99,15 @@ internal sealed class StoreMaintenance(
     }
 
     /// <summary>Waits until a committed compaction has removed the old revisions from the page file.</summary>
-    public async Task UntilCompactedAsync(long revision)
+    public async Task UntilCompactedAsync(long revision, CancellationToken cancelled)
     {
-        using var timer = new PeriodicTimer(CompactionPollInterval, time);
-        while (store.Kv.CompactRevision < revision || !store.Kv.IsCompactionIdle)
-            await timer.WaitForNextTickAsync();
+        using (await _compactionPolls.EnterAsync(cancelled))
+        {
+            using var timer = new PeriodicTimer(CompactionPollInterval, time);
+            while (store.Kv.CompactRevision < revision || !store.Kv.IsCompactionIdle)
+                await timer.WaitForNextTickAsync(cancelled);
+        }
+
         await CommitAsync();
     }
 

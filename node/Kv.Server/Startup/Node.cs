@@ -219,7 +219,10 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     }
 
     private Task WatchMemory(MvccStore kv, CallBudget budget) =>
-        new MemoryMonitor(new RuntimeHeap(), budget, () => kv.KeyCount, TimeProvider.System, log).RunAsync(_stop.Token);
+        new MemoryMonitor(new RuntimeHeap(), budget, () => kv.KeyCount, TimeProvider.System, log)
+        {
+            Connections = _quotas.Clients,
+        }.RunAsync(_stop.Token);
 
     private CorruptionMonitor WatchForCorruption(
         StoreParts store, ReplicatedMember replicated, NodeServices services, PeerHashClient hashes) => new(

@@ -53,9 +53,8 @@ internal sealed class NodeServices
         Clock = clock;
         StoreParts store = member.Store;
         RequestIds = new RequestIds(member.MemberId, TimeProvider.System.GetUtcNow());
-        _proposer = new Proposer(
-            replicated.Inbox, RequestIds, replicated.View, configuration.Limits.RequestBytesMax);
         Budget = MemoryLimits.ToBudget(configuration.Limits, MemoryLimits.MemoryBytes);
+        _proposer = CreateProposer(replicated);
         Backpressure = new Backpressure(ApiMethods.IsThrottledWrite, () => _proposer.Backlog.IsBusy);
         observation.Metrics.Load.ReadFrom(Budget, _proposer);
         _observation = observation;
@@ -157,6 +156,16 @@ internal sealed class NodeServices
         server.Add(global::Grpc.Health.V1.Health.BindService(new HealthGrpcService()));
     }
 
+    // Reads and writes have one each, because a write that finds no room has already been applied.
+    private ResponseBudget CreateResponseBudget() =>
+        new(new RuntimeHeap(), Budget, MemoryLimits.BuiltResponseBytesMax, TimeProvider.System);
+
+    private Proposer CreateProposer(ReplicatedMember replicated) =>
+        new(replicated.Inbox, RequestIds, replicated.View, _configuration.Limits.RequestBytesMax)
+        {
+            Responses = CreateResponseBudget(),
+        };
+
     private Quota CreateQuota()
     {
         var quota = new Quota(_member.Store, Log, _member.MemberId, _configuration.Storage.QuotaBytes ?? 0)
@@ -178,7 +187,10 @@ internal sealed class NodeServices
             _headers,
             Learner,
             new ReadObserver(_observation.Metrics, _configuration.Timing.SlowApply, _observation.Log),
-            _configuration.Limits.RequestBytesMax);
+            _configuration.Limits.RequestBytesMax)
+        {
+            Responses = CreateResponseBudget(),
+        };
         var guard = new DeletionGuard(new RuntimeHeap(), Budget, TimeProvider.System, _observation.Log);
         int txnOpsMax = _configuration.Limits.TxnOperationsMax;
         var writes = new KvWriteHandler(_proposer, _gate, Quota, _member.Store, guard, reads, txnOpsMax, _proposals);

@@ -143,17 +143,10 @@ public sealed class MvccStore : IHistory
         StoreView? view = PutStep.NeedsPrevious(put) ? _space.Backend.Hold() : null;
         ReadOnlySpan<byte> previous = PutStep.Run(_space, view, _writer, put);
         long revision = _writer.End();
-        if (reply is not null)
-        {
-            int length = WriteReplies.SizeOfPut(header, revision, previous.Length);
-            var writer = new ProtoWriter(reply.GetSpan(length));
-            WriteReplies.WritePut(ref writer, header, revision, previous);
-            reply.Advance(length);
-        }
-
+        KvError error = reply is null ? KvError.None : ReplyPut(reply, header, revision, previous);
         if (view is not null)
             Backend.Release(view);
-        return KvError.None;
+        return error;
     }
 
     /// <summary>Applies an encoded <c>DeleteRangeRequest</c>. Call on the apply thread.</summary>
@@ -374,6 +367,18 @@ public sealed class MvccStore : IHistory
             CorruptDataException.Throw("log", "an entry contains a malformed request");
     }
 
+    private static KvError ReplyPut(
+        IBufferWriter<byte> reply, in ReplyHeader header, long revision, ReadOnlySpan<byte> previous)
+    {
+        int length = WriteReplies.SizeOfPut(header, revision, previous.Length);
+        if (!ResponseBuffer.TryReserve(reply, length))
+            return KvError.AnswerTooLarge;
+        var writer = new ProtoWriter(reply.GetSpan(length));
+        WriteReplies.WritePut(ref writer, header, revision, previous);
+        reply.Advance(length);
+        return KvError.None;
+    }
+
     private bool Exists(ReadOnlySpan<byte> key)
     {
         lock (_space.Gate)
@@ -386,7 +391,7 @@ public sealed class MvccStore : IHistory
         foreach (Revision previous in _previous)
             _slices.Add(view.Find(previous));
         long length = WriteReplies.SizeOfDelete(header, revision, deleted, _slices);
-        bool fits = length <= AnswerBytesMax;
+        bool fits = length <= AnswerBytesMax && ResponseBuffer.TryReserve(reply, length);
         if (fits)
         {
             var writer = new ProtoWriter(reply.GetSpan((int)length));

@@ -38,7 +38,7 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
         ReadOnlySpan<byte> txn, StoreWriter writer, in ReplyHeader header, IBufferWriter<byte>? reply)
     {
         StoreView view = space.Backend.Hold();
-        Start(space.ReadHere(view));
+        Start(space.ReadHere(view), reply);
         _writer = writer;
         _isAnswered = reply is not null;
         writer.Begin();
@@ -49,35 +49,35 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
         writer.Counts.Add(_looked);
         _writer = null;
         Backend.Release(view);
-        return error == KvError.None && reply is not null ? Answer(reply, header, revision) : error;
+        return error == KvError.None && reply is not null ? Answer(header, revision) : error;
     }
 
     /// <summary>Runs a read-only transaction at one revision. Any thread may call this on its own instance.</summary>
     public KvError Read(
         ReadOnlySpan<byte> txn, in ReadPoint point, in ReplyHeader header, IBufferWriter<byte> reply)
     {
-        Start(point);
+        Start(point, reply);
         _isAnswered = true;
         KvError error = Run(txn);
         if (error == KvError.None)
-            error = Answer(reply, header, point.Current);
+            error = _reply.LacksMemory ? KvError.Overloaded : Answer(header, point.Current);
         _point = default; // a pooled instance must not keep a replaced store alive
         return error;
     }
 
-    private void Start(in ReadPoint point)
+    private void Start(in ReadPoint point, IBufferWriter<byte>? reply)
     {
         _point = point;
         _path.Clear();
-        _reply.Start(space.AnswerBytesMax);
+        _reply.Start(space.AnswerBytesMax, reply);
         _looked = default;
     }
 
-    private KvError Answer(IBufferWriter<byte> reply, in ReplyHeader header, long revision)
+    private KvError Answer(in ReplyHeader header, long revision)
     {
         if (_reply.IsTooLarge)
             return KvError.AnswerTooLarge;
-        _reply.WriteTo(reply, header, revision, _path[0]);
+        _reply.Finish(header, revision, _path[0]);
         return KvError.None;
     }
 

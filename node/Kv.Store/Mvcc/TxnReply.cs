@@ -20,6 +20,10 @@ internal sealed class TxnReply
     // The maximum size of the framing before an operation's response or a nested transaction's responses.
     private const int FrameBytesMax = 16;
 
+    // Room before the operations for the response's header and result, so that the array can be handed over.
+    private const int HeadBytes = ReplyHeader.BytesMax + 2;
+
+    private IBufferWriter<byte>? _destination;
     private byte[] _bytes = new byte[FirstBytes];
     private int _length;
     private long _bytesMax;
@@ -27,11 +31,14 @@ internal sealed class TxnReply
     /// <summary>Whether the response exceeded its size limit. If so, all of it is discarded.</summary>
     public bool IsTooLarge { get; private set; }
 
+    /// <summary>Whether the response was discarded only because its memory could not be reserved.</summary>
+    public bool LacksMemory { get; private set; }
+
     /// <summary>Starts a response with a size limit of <paramref name="bytesMax"/>.</summary>
-    public void Start(long bytesMax)
+    public void Start(long bytesMax, IBufferWriter<byte>? destination)
     {
-        _bytesMax = bytesMax;
-        IsTooLarge = false;
+        (_bytesMax, _destination) = (bytesMax + HeadBytes, destination);
+        (IsTooLarge, LacksMemory) = (false, false);
         Clear();
     }
 
@@ -76,40 +83,61 @@ internal sealed class TxnReply
         writer.Begin((int)RequestOpKind.Txn, length);
     }
 
-    /// <summary>Writes the complete TxnResponse.</summary>
-    public void WriteTo(IBufferWriter<byte> destination, in ReplyHeader header, long revision, bool succeeded)
+    /// <summary>Passes the complete TxnResponse to the destination.</summary>
+    public void Finish(in ReplyHeader header, long revision, bool succeeded)
     {
-        int length = header.SizeOf(revision) + ProtoWriter.SizeOfNumber(succeeded ? 1 : 0) + _length;
-        var writer = new ProtoWriter(destination.GetSpan(length));
+        int start = HeadBytes - header.SizeOf(revision) - ProtoWriter.SizeOfNumber(succeeded ? 1 : 0);
+        var writer = new ProtoWriter(_bytes.AsSpan(start..HeadBytes));
         header.Write(ref writer, revision);
         writer.Number(SucceededField, succeeded ? 1 : 0);
-        _bytes.AsSpan(0, _length).CopyTo(writer.Take(_length));
-        destination.Advance(length);
+        if (_bytes.Length > KeptBytesMax && _destination is ResponseBuffer buffer)
+        {
+            buffer.Adopt(_bytes, start, _length);
+        }
+        else
+        {
+            _bytes.AsSpan(start.._length).CopyTo(_destination!.GetSpan(_length - start));
+            _destination.Advance(_length - start);
+        }
+
+        _destination = null;
+        Clear();
     }
 
     private bool HasRoom(long length)
     {
-        if (!IsTooLarge && _length + length + FrameBytesMax <= _bytesMax)
+        if (IsTooLarge)
+            return false;
+        long needed = _length + length + FrameBytesMax;
+        if (needed <= _bytesMax && TryGrow(needed))
             return true;
-        IsTooLarge = true;
+        (IsTooLarge, LacksMemory) = (true, needed <= _bytesMax);
         Clear();
         return false;
     }
 
+    private bool TryGrow(long needed)
+    {
+        long capacity = needed <= _bytes.Length ? _bytes.Length : Math.Clamp(2L * _bytes.Length, needed, _bytesMax);
+        long reserved = capacity > KeptBytesMax ? capacity : needed;
+        if (_destination is not null && !ResponseBuffer.TryReserve(_destination, reserved))
+            return false;
+        if (capacity > _bytes.Length)
+            Array.Resize(ref _bytes, (int)capacity);
+        return true;
+    }
+
     private void Clear()
     {
-        _length = 0;
+        _length = HeadBytes;
         if (_bytes.Length > KeptBytesMax)
             _bytes = new byte[FirstBytes];
     }
 
     private Span<byte> Take(int length)
     {
-        int needed = checked(_length + length);
-        if (needed > _bytes.Length)
-            Array.Resize(ref _bytes, (int)Math.Min(Array.MaxLength, Math.Max(needed, 2L * _bytes.Length)));
         Span<byte> taken = _bytes.AsSpan(_length, length);
-        _length = needed;
+        _length += length;
         return taken;
     }
 }

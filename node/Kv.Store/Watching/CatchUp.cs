@@ -11,6 +11,10 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
     private const int UsualBytesMax = 512 * 1024;
     private const int RevisionsMin = 4;
 
+    // Previous values are not part of the bytes that a step reads, so the revisions are limited too.
+    private const int ShortBytesMax = 32 * 1024;
+    private const int ShortRevisionsMax = 16;
+
     private readonly WatcherIndex _index = new(history, limits);
     private readonly List<Watcher> _watchers = [];
     private long _turn;
@@ -52,14 +56,19 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
     /// <summary>Reads and delivers one range of revisions, up to <paramref name="current"/>. Watchers that have caught
     /// up move to <paramref name="arrived"/>. Watchers whose streams are full are recorded in
     /// <paramref name="delivery"/>.</summary>
-    public void Step(long current, Delivery delivery, List<Watcher> arrived)
+    /// <param name="isMemoryShort">Whether the streams together are at their limit. A stream with room takes a whole
+    /// step, so steps must then be small.</param>
+    public void Step(long current, Delivery delivery, List<Watcher> arrived, bool isMemoryShort = false)
     {
         Watcher picked = _watchers[(int)(_turn++ % _watchers.Count)];
         long from = picked.Next;
         Invariant.Require(from <= current);
 
         _current = current;
-        long end = Read(from, current, picked.Request.Fragment);
+        _index.RevisionBytesMax = isMemoryShort ? ShortBytesMax : limits.RevisionBytesMax;
+        long end = isMemoryShort
+            ? history.ReadChanges(from, ShortRevisionsMax, ShortBytesMax, this)
+            : Read(from, current, picked.Request.Fragment);
         Invariant.Require(end > from);
         end = Math.Min(end, current + 1);
 

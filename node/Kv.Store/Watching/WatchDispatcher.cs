@@ -135,7 +135,7 @@ internal sealed class WatchDispatcher
         if (_catchUp.Count == 0)
             return;
 
-        _catchUp.Step(_revision, _delivery, _moved);
+        _catchUp.Step(_revision, _delivery, _moved, _counters.PendingBytes >= _limits.TotalPendingBytesMax);
         KeepRefusedWaiting();
         foreach (Watcher arrived in _moved)
         {

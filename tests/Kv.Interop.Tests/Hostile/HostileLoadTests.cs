@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Interop.Tests.Clusters;
@@ -11,7 +12,7 @@ namespace Kv.Interop.Tests.Hostile;
 /// <summary>Runs <see cref="HostileClient"/>s against three members that have the heap of a 512 MiB container and
 /// 1,024 descriptors each. <c>KV_HOSTILE_SECONDS</c> sets the duration.</summary>
 [Collection(MeasuredCollection.Name)]
-public sealed class HostileLoadTests(ITestOutputHelper output)
+public sealed partial class HostileLoadTests(ITestOutputHelper output)
 {
     private const int ClientCount = 4;
     private const long Ttl = 10;
@@ -46,6 +47,7 @@ public sealed class HostileLoadTests(ITestOutputHelper output)
         await Task.WhenAny([loading, .. alarms]);
         await stop.CancelAsync();
         output.WriteLine($"{(await loading).Sum()} bursts, {(await renewing).Sum()} renewals, revision {_revision}");
+        Array.ForEach(members, ShowMessages);
         Assert.All(members, member => Assert.False(member.HasExited, member.Output));
 
         // Killing makes the members replay their logs.
@@ -73,6 +75,15 @@ public sealed class HostileLoadTests(ITestOutputHelper output)
             line => Alarming.Any(text => line.Contains(text, StringComparison.Ordinal)) && (alarm ??= line) is not null,
             Timeout.InfiniteTimeSpan);
         return alarm;
+    }
+
+    [GeneratedRegex("\"level\":\"(?:warn|error)\".*?\"msg\":\"([^\"]*)")]
+    private static partial Regex Warning();
+
+    private void ShowMessages(NodeProcess member)
+    {
+        foreach ((string text, int count) in Warning().Matches(member.Output).CountBy(found => found.Groups[1].Value))
+            output.WriteLine($"{member.Settings.Name} logged {count} times: {text}");
     }
 
     private async Task<int> LoadAsync(int seed, NodeProcess[] members, CancellationToken stop)

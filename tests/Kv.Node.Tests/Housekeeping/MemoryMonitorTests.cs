@@ -12,6 +12,7 @@ public sealed class MemoryMonitorTests
     private readonly ManualTime _time = new();
     private readonly RecordingLogger _log = new();
     private readonly CallBudget _budget = new(new CallLimits(10, 1000, 1000), refusal: default);
+    private readonly ConnectionQuota _connections = new(bytesMax: 320 * Megabyte);
     private readonly ModelHeap _heap;
     private readonly MemoryMonitor _monitor;
     private long _keyCount;
@@ -19,7 +20,7 @@ public sealed class MemoryMonitorTests
     public MemoryMonitorTests()
     {
         _heap = new ModelHeap(_time);
-        _monitor = new MemoryMonitor(_heap, _budget, () => _keyCount, _time, _log);
+        _monitor = new MemoryMonitor(_heap, _budget, () => _keyCount, _time, _log) { Connections = _connections };
     }
 
     [Fact]
@@ -38,6 +39,21 @@ public sealed class MemoryMonitorTests
         Assert.True(_budget.TryGrow());
         Assert.True(_log.Has("heapLimitBytes=1000000000 heapUsedBytes=850000000"));
         Assert.True(_log.Has("rejectedRequests=1 "));
+    }
+
+    [Theory]
+    [InlineData(100, 320)]
+    [InlineData(600, 200)]
+    [InlineData(850, 20)]
+    public void Connections_get_only_what_live_data_leaves(long liveMegabytes, long allowedMegabytes)
+    {
+        (_heap.LiveBytes, _heap.GarbageBytes) = (liveMegabytes * Megabyte, (860 - liveMegabytes) * Megabyte);
+        Pass(seconds: 1);
+        Assert.Equal(allowedMegabytes * Megabyte, _connections.BytesMax);
+
+        _heap.LiveBytes = 0;
+        Pass(seconds: 1);
+        Assert.Equal(320 * Megabyte, _connections.BytesMax);
     }
 
     [Fact]

@@ -1,0 +1,12 @@
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Kv.Grpc.Local;
+
+/// <summary>The client for which an in-process call is made. Stored as a feature of the call.</summary>
+/// <param name="Certificate">The client's certificate, which identifies the call's user.</param>
+/// <param name="Slot">The client's connection, which is charged for the call's memory.</param>
+/// <param name="Copies">How many times a response is in memory while the caller handles it.</param>
+internal sealed record CallOrigin(ITlsConnectionFeature? Certificate, ConnectionSlot? Slot, int Copies)
+{
+    public static CallOrigin None { get; } = new(Certificate: null, Slot: null, Copies: 0);
+}

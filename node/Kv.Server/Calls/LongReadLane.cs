@@ -1,0 +1,44 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+
+namespace Kv.Server.Calls;
+
+/// <summary>Runs long reads on threads of their own. The thread pool does not interrupt its work, so a few such reads
+/// there would delay heartbeats, keep-alives and watch events. The threads start with the first read. Each waiting read
+/// belongs to a counted call, which bounds the queue.</summary>
+[SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable",
+    Justification = "The lane lives as long as the process, and its threads do not keep that alive.")]
+internal sealed class LongReadLane : TaskScheduler
+{
+    // With two, one very long read does not stop all others.
+    private readonly int _threads = Math.Max(2, Environment.ProcessorCount);
+    private readonly BlockingCollection<Task> _waiting = [];
+    private int _isStarted;
+
+    public static LongReadLane Shared { get; } = new();
+
+    /// <summary>Skips the read if it is cancelled while it waits. Continuations run on the thread pool.</summary>
+    public Task<T> RunAsync<T>(Func<T> read, CancellationToken cancelled) => Task.Factory.StartNew(
+        read, cancelled, TaskCreationOptions.HideScheduler | TaskCreationOptions.RunContinuationsAsynchronously, this);
+
+    protected override void QueueTask(Task task)
+    {
+        if (Interlocked.Exchange(ref _isStarted, 1) == 0)
+        {
+            for (int index = 0; index < _threads; index++)
+                new Thread(Run) { IsBackground = true, Name = $"long-reads-{index}" }.UnsafeStart();
+        }
+
+        _waiting.Add(task);
+    }
+
+    protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) => false;
+
+    protected override IEnumerable<Task> GetScheduledTasks() => [.. _waiting];
+
+    private void Run()
+    {
+        while (true)
+            TryExecuteTask(_waiting.Take());
+    }
+}
