@@ -60,7 +60,7 @@ internal sealed class PeerLeaseHandler(IPeerMember member)
 
         try
         {
-            return (parser.ParseFrom(body), null);
+            return (parser.ParseUntrusted(body), null);
         }
         catch (InvalidProtocolBufferException)
         {

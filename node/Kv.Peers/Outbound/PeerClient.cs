@@ -298,7 +298,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     {
         try
         {
-            return parser.ParseFrom(body);
+            return parser.ParseUntrusted(body);
         }
         catch (InvalidProtocolBufferException fault)
         {

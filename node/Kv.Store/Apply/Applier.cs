@@ -43,7 +43,7 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
     {
         try
         {
-            return InternalRaftRequest.Parser.ParseFrom(entry);
+            return InternalRaftRequest.Parser.ParseUntrusted(entry);
         }
         catch (InvalidProtocolBufferException fault)
         {

@@ -28,7 +28,7 @@ public static class DamagedRow
     {
         try
         {
-            return parser.ParseFrom(message);
+            return parser.ParseUntrusted(message);
         }
         catch (InvalidProtocolBufferException fault)
         {

@@ -58,10 +58,24 @@ internal sealed class OpenedStore : IBucketReader
         return (reader.ReadNumber(MetaKeys.ConsistentIndex), reader.ReadNumber(MetaKeys.Term));
     }
 
+    // A bucket that cannot be found because of damage must not be created again.
+    private static void CheckBucketNames(ReadTransaction read)
+    {
+        Cursor names = read.Root.OpenCursor();
+        ReadOnlySpan<byte> previous = [];
+        for (bool isThere = names.SeekFirst(); isThere; isThere = names.Next())
+        {
+            if (!names.IsBucket || names.Key.SequenceCompareTo(previous) <= 0 || !read.TryOpenBucket(names.Key, out _))
+                CorruptDataException.Throw(read.Path, "the list of buckets is damaged");
+            previous = names.Key;
+        }
+    }
+
     private static void CreateBuckets(PageFile pages)
     {
         using (var read = pages.BeginRead())
         {
+            CheckBucketNames(read);
             if (StoreBuckets.All.All(bucket => read.TryOpenBucket(StoreBuckets.Name(bucket), out _)))
                 return;
         }

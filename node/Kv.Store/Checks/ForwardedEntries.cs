@@ -75,8 +75,9 @@ public static class ForwardedEntries
     {
         try
         {
-            InternalRaftRequest request = InternalRaftRequest.Parser.ParseFrom(entry);
-            return (request.ClusterVersionSet is not { } version || MemberRows.IsVersion(version.Ver))
+            InternalRaftRequest request = InternalRaftRequest.Parser.ParseUntrusted(entry);
+            return request.ClusterMemberAttrSet is not { MemberAttributes: null }
+                && (request.ClusterVersionSet is not { } version || MemberRows.IsVersion(version.Ver))
                 && (request.DowngradeInfoSet is not { Enabled: true } downgrade || MemberRows.IsVersion(downgrade.Ver));
         }
         catch (InvalidProtocolBufferException)

@@ -91,7 +91,8 @@ public static class RequestChecks
     {
         foreach (ReadOnlySpan<byte> message in operations)
         {
-            if (!RequestOpView.TryRead(message, out RequestOpView operation))
+            // The request goes into the log as it is. An etcd member would also parse the parts that we skip.
+            if (!RequestOpView.TryRead(message, out RequestOpView operation) || operation.IsAmbiguous)
                 return KvError.Malformed;
 
             KvError error = operation.Kind switch

@@ -31,7 +31,7 @@ public sealed class MembershipReplay(MemberList start, V2Keys keys, MemberList s
         int field = LoggedRequest.FieldOf(entry);
         if (field == InternalRaftRequest.ClusterMemberAttrSetFieldNumber && isApplied)
         {
-            ClusterMemberAttrSetRequest said = InternalRaftRequest.Parser.ParseFrom(entry).ClusterMemberAttrSet;
+            ClusterMemberAttrSetRequest said = InternalRaftRequest.Parser.ParseUntrusted(entry).ClusterMemberAttrSet;
             Members = Members.WithAttributes(
                 said.MemberID, said.MemberAttributes.Name, [.. said.MemberAttributes.ClientUrls]);
         }

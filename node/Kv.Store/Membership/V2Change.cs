@@ -30,7 +30,7 @@ internal sealed record V2Change(string? Version, ulong Member, ClusterMember? Sa
         request = null;
         try
         {
-            request = TryUnwrap(entry) ?? Request.Parser.ParseFrom(entry);
+            request = TryUnwrap(entry) ?? Request.Parser.ParseUntrusted(entry);
             change = Read(request);
             return true;
         }
@@ -45,7 +45,7 @@ internal sealed record V2Change(string? Version, ulong Member, ClusterMember? Sa
     {
         try
         {
-            return InternalRaftRequest.Parser.ParseFrom(entry).V2;
+            return InternalRaftRequest.Parser.ParseUntrusted(entry).V2;
         }
         catch (InvalidProtocolBufferException)
         {

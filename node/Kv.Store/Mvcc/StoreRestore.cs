@@ -19,12 +19,14 @@ internal static class StoreRestore
 
     private static long Fill(KeyIndex index, StoreView view, ILeaseAttachments leases)
     {
-        long last = 0;
+        Revision? last = null;
         bool hasAttached = false;
         var cursor = new RowCursor(view, from: default);
         while (cursor.MoveNext())
         {
-            last = cursor.Revision.Main;
+            if (cursor.Revision <= last || cursor.Revision.Sub > int.MaxValue)
+                throw view.Damage(cursor.Revision, cursor.IsDelete, "the revision is out of order");
+            last = cursor.Revision;
             if (!KeyValueView.TryRead(view.Read(cursor.Value), out KeyValueView row))
                 throw view.Damage(cursor.Revision, cursor.IsDelete, "the value is not a valid KeyValue");
 
@@ -34,7 +36,7 @@ internal static class StoreRestore
                 index.RestorePut(row.Key, new KeyState(cursor.Revision, row.Created, row.Version));
 
             // Revoking a lease deletes its keys in the same commit, so a row whose lease is missing is an old revision.
-            if (row.Lease != 0 && leases.Exists(row.Lease))
+            if (row.Lease != 0 && !cursor.IsDelete && leases.Exists(row.Lease))
             {
                 leases.Attach(row.Lease, row.Key);
                 hasAttached = true;
@@ -45,7 +47,7 @@ internal static class StoreRestore
             }
         }
 
-        return last;
+        return last?.Main ?? 0;
     }
 
     private static long ReadRevision(IBucketReader buckets, ReadOnlySpan<byte> key)

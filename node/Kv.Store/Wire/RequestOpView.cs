@@ -10,21 +10,27 @@ public readonly ref struct RequestOpView
     /// <summary>The operation's encoded request.</summary>
     public ReadOnlySpan<byte> Request { get; init; }
 
+    /// <summary>Whether the message has several requests, which no protobuf library writes. The last one counts.
+    /// </summary>
+    public bool IsAmbiguous { get; init; }
+
     public static bool TryRead(ReadOnlySpan<byte> message, out RequestOpView operation)
     {
         var kind = RequestOpKind.None;
         ReadOnlySpan<byte> request = default;
+        bool isAmbiguous = false;
         var reader = new ProtoReader(message);
         while (reader.MoveNext())
         {
             if (reader.Field > (int)RequestOpKind.Txn)
                 continue;
 
+            isAmbiguous |= kind != RequestOpKind.None;
             kind = (RequestOpKind)reader.Field;
             request = reader.Span();
         }
 
-        operation = new RequestOpView { Kind = kind, Request = request };
+        operation = new RequestOpView { Kind = kind, Request = request, IsAmbiguous = isAmbiguous };
         return !reader.IsMalformed;
     }
 }
