@@ -66,6 +66,15 @@ internal static class CommandTable
         ("tests/Kv.Simulation.Tests/mutations.sh", Verification.Not("it takes hours")),
         ("tests/Kv.Benchmarks", Verification.Not(Benchmark)),
         ("PAIRS", Verification.Not(Benchmark)),
+        ("kv-node --name", Verification.Not("it runs until it is stopped; ClusterTests starts three members")),
+        ("kv-node snapshot take", Verification.Test(
+            "Kv.Interop.Tests/Snapshots/EmptySnapshotTests.cs",
+            "A_snapshot_without_keys_is_restored_with_a_raised_revision",
+            "take", "--endpoints", "--to", "--owner")),
+        ("kv-node snapshot restore", Verification.Test(
+            "Kv.Interop.Tests/Snapshots/EmptySnapshotTests.cs",
+            "A_snapshot_without_keys_is_restored_with_a_raised_revision",
+            "restore", "--bump-revision", "--mark-compacted")),
         ("kv-node", Verification.Test(
             "Kv.Interop.Tests/Ctl/CtlCommandTests.cs",
             "The_binary_works_in_shell_scripts",
