@@ -1,91 +1,135 @@
-# Runs test executables and counts their results. Sourced by run.sh, which sets scratch, wrap and project_seconds_max.
+# Runs test programs and counts their test methods. Sourced by run.sh, which sets scratch, wrap and project_seconds_max.
 #
-# A test that fails is run once more by itself (a theory with all its rows). If it then passes, it is reported as FLAKY
-# with the output of its failure. More than three flaky tests fail the run.
+# A failure is final unless it is known to be harmless, because a second try can hide a lost write. A test is run once
+# more only if each of its failures starts with a message in `retryable` and contains nothing in `unsafe`. If it then
+# passes, it is reported as FLAKY. More than three flaky tests fail the run.
 
 flaky_max=3
-reruns_max=10 # with more failed tests in one project the cause is not chance
 
-passed=0
-failed=0
+# A busy machine causes these: the operator did not finish a step in time, or the etcd to compare with did not start.
+retryable='^[a-z0-9-]+ did not come to |^System\.InvalidOperationException : etcd [0-9.]+ does not serve\.'
+
+# A timeout can also be the result of a crash or of damaged data. The messages above include logs and pod statuses.
+# Exit codes 137 and 143 mean that the process was stopped from outside.
+unsafe='and lost|lost (a )?write|lineariz|diverge|hash(es)? (mismatch|differ)|corrupt|invariant|unhandled exception'
+unsafe+='|panic|OOMKilled|CrashLoop|level[^a-z]{1,8}fatal|segmentation fault|stack overflow|out ?of ?memory'
+exit_codes='(exit ?code|(exited|ended|ends) with( code)?)[^a-z0-9]{1,8}[0-9]+'
+harmless_exit_codes='[^0-9](0|137|143)$'
+
+declare -A outcomes=() # Pass, Fail or Skip for each test method and each step
 flaky=()
 
 say() { printf '== %s\n' "$*"; }
 
-execute() { # PROJECT FILTER...
-    timeout "$project_seconds_max" \
-        "${wrap[@]}" dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor "${@:2}" < /dev/null 2>&1
+# A method can have many rows and run in several phases. One failure decides, and a skip counts only if nothing ran.
+record() { # NAME OUTCOME
+    case ${outcomes[$1]:-Skip}:$2 in
+        Skip:* | *:Fail) outcomes[$1]=$2 ;;
+    esac
 }
 
-# The numbers of "Total: 5, Errors: 0, Failed: 1, Skipped: 0, Not Run: 0".
-summary() { # LOG
-    sed -nE 's/.*Total: ([0-9]+), Errors: ([0-9]+), Failed: ([0-9]+), Skipped: ([0-9]+), Not Run: ([0-9]+).*/\1 \2 \3 \4 \5/p' \
-        "$1" | tail -n 1
+fail() { # NAME
+    say "FAILED: $1"
+    record "$1" Fail
 }
 
-# One line for each failed test or row of a theory: the name of its method.
-failures() { sed -nE 's/^    ([[:alnum:]_.+]+)([(<].*)? \[FAIL\]$/\1/p' "$1"; }
+# Writes the results to REPORT.xml and the exit code to REPORT.code.
+execute() { # REPORT PROJECT FILTER...
+    local code=0
+    rm -f "$1.xml" "$1.code"
+    timeout --kill-after 30 "$project_seconds_max" "${wrap[@]}" dotnet "artifacts/bin/$2/release/$2.dll" \
+        -noLogo -noColor "${@:3}" -result-xml "$1.xml" < /dev/null 2>&1 || code=$?
+    echo "$code" > "$1.code"
+}
 
-failure_output() { # LOG METHOD
-    awk -v method="$2" '
-        /^ ? ? ? ?[^ ]/ { name = $1; sub(/[(<].*/, "", name); shown = name == method && / \[FAIL\]$/ }
-        shown && NF' "$1"
+# Prints a line for each row of each test: outcome, method, and for a failure its message and output.
+rows() { # REPORT
+    tr '\n\r' '  ' < "$1.xml" | sed -E 's/<test (id|name)=/\n&/g; s/&quot;/"/g' | awk '
+        function attribute(name) {
+            if (!match($0, " " name "=\"[^\"]*\"")) return "unknown"
+            return substr($0, RSTART + length(name) + 3, RLENGTH - length(name) - 4)
+        }
+        NR > 1 {
+            outcome = attribute("result")
+            text = ""
+            if (outcome == "NotRun") outcome = "Skip"
+            if (outcome != "Pass" && outcome != "Skip") {
+                outcome = "Fail"
+                start = index($0, "<message>")
+                text = start ? substr($0, start + 9) " " substr($0, 1, start) : $0
+                sub(/^<!\[CDATA\[/, "", text)
+            }
+            print outcome, attribute("type") "." attribute("method"), text
+        }'
+}
+
+may_retry() { # FAILURES, one on each line
+    ! grep -aqvE "$retryable" <<< "$1" &&
+        ! grep -aqiE "$unsafe" <<< "$1" &&
+        [ -z "$(grep -aoiE "$exit_codes" <<< "$1" | grep -vE "$harmless_exit_codes")" ]
 }
 
 passes_alone() { # PROJECT METHOD
-    local log=$scratch/rerun
-    execute "$1" -method "$2" > "$log" && [[ $(summary "$log") =~ ^[1-9][0-9]*\ 0\ 0\ 0\ 0$ ]]
+    local report=$scratch/retry
+    execute "$report" "$1" -method "$2"
+    [ "$(< "$report.code")" = 0 ] && [ "$(rows "$report" | cut -d' ' -f1 | sort -u)" = Pass ]
 }
 
-rerun_failures() { # PROJECT LOG
-    local methods method rows
-    mapfile -t methods < <(failures "$2" | sort -u)
-    [ "${#methods[@]}" -le "$reruns_max" ] || return 0
-    for method in "${methods[@]}"; do
-        if ! passes_alone "$1" "$method"; then
-            say "$method FAILED again by itself"
-            continue
+judge_failure() { # PROJECT METHOD FAILURES
+    if ! may_retry "$3"; then
+        fail "$2"
+    elif [ "${#flaky[@]}" -ge "$flaky_max" ]; then
+        say "$flaky_max tests were flaky already, so $2 is not run again"
+        fail "$2"
+    elif passes_alone "$1" "$2"; then
+        echo "FLAKY $2"
+        flaky+=("$2")
+        record "$2" Pass
+    else
+        fail "$2"
+    fi
+}
+
+count_results() { # REPORT PROJECT
+    local report=$1 project=$2 outcome method
+    if [ ! -s "$report.xml" ] || ! rows "$report" > "$report.rows" || [ ! -s "$report.rows" ]; then
+        fail "$project ended without results"
+        return
+    fi
+    # Errors are failures outside of a test, such as an unhandled exception on another thread.
+    grep -aqE '<assembly [^>]* errors="0"' "$report.xml" || fail "$project had errors outside of its tests"
+    case $(< "$report.code"):$(grep -ac '^Fail ' "$report.rows") in
+        0:* | 1:[1-9]*) ;;
+        *) fail "$project exited with $(< "$report.code")" ;;
+    esac
+    while read -r outcome method; do
+        if [ "$outcome" = Fail ]; then
+            judge_failure "$project" "$method" "$(grep -aF "Fail $method " "$report.rows" | cut -d' ' -f3-)"
+        else
+            record "$method" "$outcome"
         fi
-        echo "FLAKY $method"
-        failure_output "$2" "$method"
-        rows=$(failures "$2" | grep -cxF "$method")
-        passed=$((passed + rows))
-        failed=$((failed - rows))
-        flaky+=("$method")
-    done
+    done < <(cut -d' ' -f1,2 "$report.rows" | sort -u)
 }
 
 run_tests() { # PROJECT FILTER...
-    local log=$scratch/tests code=0
-    say "$*"
-    execute "$@" | tee "$log" | grep --line-buffered -v '^ *$' || code=$?
-    count_results "$1" "$log" "$code"
+    execute "$scratch/tests" "$@" | grep -a --line-buffered -v '^ *$'
+    count_results "$scratch/tests" "$1"
 }
 
-count_results() { # PROJECT LOG EXIT-CODE
-    local project=$1 log=$2 code=$3 total errors wrong skipped unrun
-    read -r total errors wrong skipped unrun < <(summary "$log")
-    if [ -z "${total:-}" ]; then
-        say "$project ended without a summary"
-        failed=$((failed + 1))
-        return
-    fi
-    passed=$((passed + total - wrong - skipped - unrun))
-    failed=$((failed + wrong + errors))
-    if [ "$code" -ne 0 ] && [ "$((wrong + errors))" -eq 0 ]; then
-        say "$project exited with $code"
-        failed=$((failed + 1))
-    fi
-    [ "$wrong" -eq 0 ] || rerun_failures "$project" "$log"
+names_with() { # OUTCOME
+    local name
+    for name in "${!outcomes[@]}"; do
+        [ "${outcomes[$name]}" != "$1" ] || echo "$name"
+    done | sort
 }
 
-# Prints the last line of the run; fails if the run did.
+# Prints the last lines of the run; fails if the run did.
 finish() {
-    [ "${#flaky[@]}" -eq 0 ] || say "${#flaky[@]} flaky, $flaky_max allowed: ${flaky[*]}"
-    if [ "${#flaky[@]}" -gt "$flaky_max" ]; then
-        passed=$((passed - ${#flaky[@]}))
-        failed=$((failed + ${#flaky[@]}))
-    fi
-    echo "$passed passed, $failed failed"
+    local failed
+    failed=$(names_with Fail | wc -l)
+    names_with Skip | sed 's/^/== skipped: /'
+    [ "${#flaky[@]}" -eq 0 ] || printf '== flaky: %s\n' "${flaky[@]}"
+    names_with Fail | sed 's/^/== failed: /'
+    echo "$(names_with Pass | wc -l) passed, $failed failed"
     [ "$failed" -eq 0 ]
 }

@@ -4,22 +4,21 @@ using Kv.Testing;
 namespace Kv.Simulation.Tests;
 
 /// <summary>Simulates whole clusters for many seeds. <c>KV_SEED</c> runs a single seed, and <c>KV_SIM_SECONDS</c>
-/// changes the time limit.</summary>
+/// sets a time limit. The test fails unless all seeds have run.</summary>
 public sealed class SimulationTests
 {
-    private const int SeedsMax = 500;
-    private const double SecondsMax = 240;
+    private const int SeedCount = 500;
 
     [Fact]
     public void Nothing_acknowledged_is_lost_whatever_goes_wrong()
     {
-        int? only = (int?)Setting("KV_SEED");
-        var run = new SeedRun(from: only ?? 1, Environment.ProcessorCount, Console.WriteLine);
-        run.Run(
-            seedsMax: only is null ? SeedsMax : 1,
-            TimeSpan.FromSeconds(Setting("KV_SIM_SECONDS") ?? SecondsMax));
+        int seeds = SeedsAttribute.Only is null ? SeedCount : 1;
+        var run = new SeedRun(
+            from: SeedsAttribute.Only ?? SeedsAttribute.First, Environment.ProcessorCount, Console.WriteLine);
+        run.Run(seeds, Setting("KV_SIM_SECONDS") is { } seconds ? TimeSpan.FromSeconds(seconds) : TimeSpan.MaxValue);
         Console.WriteLine(run.Summary);
         Assert.True(run.Failures.Count == 0, string.Join("\n\n", run.Failures));
+        Assert.True(run.Passed == seeds, $"Only {run.Passed} of {seeds} seeds ran before KV_SIM_SECONDS ended.");
     }
 
     /// <summary>Checks determinism. The compared reports include a hash of the whole trace.</summary>

@@ -6,12 +6,17 @@ using Xunit.v3;
 
 namespace Kv.Testing;
 
-/// <summary>Runs a theory once for each seed from 1 to <paramref name="count"/>. The seed is the test's argument, so it
-/// appears in the test name. <c>KV_SEED=n</c> runs only seed n, which may exceed the count.</summary>
+/// <summary>Runs a theory once for each of <paramref name="count"/> consecutive seeds. The seed is the test's argument,
+/// so it appears in the test name. <c>KV_SEED=n</c> runs only seed n, which may exceed the count.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class SeedsAttribute(int count) : DataAttribute
 {
-    private const string Variable = "KV_SEED";
+    /// <summary>The only seed to run, from <c>KV_SEED</c>; null to run all.</summary>
+    public static int? Only => Setting("KV_SEED");
+
+    /// <summary>The first seed: 1, unless <c>KV_FIRST_SEED</c> is set, as <c>tests/run.sh --fresh-seeds</c> does.
+    /// </summary>
+    public static int First => Setting("KV_FIRST_SEED") ?? 1;
 
     public int Count { get; } = count;
 
@@ -25,11 +30,9 @@ public sealed class SeedsAttribute(int count) : DataAttribute
 
     public override bool SupportsDiscoveryEnumeration() => true;
 
-    private IEnumerable<int> Seeds()
-    {
-        string? wanted = Environment.GetEnvironmentVariable(Variable);
-        return string.IsNullOrEmpty(wanted)
-            ? Enumerable.Range(1, Count)
-            : [int.Parse(wanted, CultureInfo.InvariantCulture)];
-    }
+    private static int? Setting(string variable) => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
+        ? int.Parse(text, CultureInfo.InvariantCulture)
+        : null;
+
+    private IEnumerable<int> Seeds() => Only is { } seed ? [seed] : Enumerable.Range(First, Count);
 }

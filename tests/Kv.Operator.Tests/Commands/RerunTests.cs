@@ -1,54 +1,138 @@
 using System.Diagnostics;
+using System.Xml.Linq;
 using Kv.Operator.Tests.Programs;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Commands;
 
-/// <summary>How <c>tests/run.sh</c> counts tests that fail only once.</summary>
-public sealed class RerunTests
+/// <summary>How <c>tests/run.sh</c> counts tests, and which failures it retries.</summary>
+public sealed class RerunTests : IDisposable
 {
-    // Prints what xunit prints for ten tests. The name of a failing test says how it behaves when it is run alone.
-    private const string Runner = """
-        total() { echo "   P  Total: $1, Errors: 0, Failed: $2, Skipped: 0, Not Run: 0, Time: 1s"; exit $2; }
-        case "$*" in
-            *"-method A.Flaky"*) total 1 0 ;;
-            *"-method A.Broken") total 1 1 ;;
-            *"-method A.Unknown") total 0 0 ;;
-        esac
-        for name in $FAILING; do printf '    A.%s(seed: 1) [FAIL]\n      output of %s\n' $name $name; done
-        total 10 $(wc -w <<< "$FAILING")
+    private const string Slow = "store did not come to be ready.";
+
+    // A fake test program. It returns the report "first", or the report "second" if it is asked for one method.
+    private const string Program = """
+        report=$FOLDER/first
+        if [[ $* == *" -method "* ]]; then report=$FOLDER/second; touch "$FOLDER/retried"; fi
+        cp "$report" "${!#}" || exit 134
+        if grep -q 'result="Fail"' "$report"; then exit 1; else exit "$CODE"; fi
         """;
 
     private const string Script = """
         set -uo pipefail
-        scratch=$1 project_seconds_max=60 wrap=(bash -c "$2" runner)
+        scratch=$FOLDER project_seconds_max=60 wrap=(bash -c "$1" program)
         source tests/count-tests.sh
         run_tests P
         finish
         """;
 
+    private readonly TempDirectory _folder = new();
+
     [Theory]
-    [InlineData("", 0)]
-    [InlineData("Flaky1 Flaky1 Flaky2 Flaky3", 0)]
-    [InlineData("Flaky1 Flaky2 Flaky3 Flaky4", 4)]
-    [InlineData("Flaky1 Broken", 1)]
-    [InlineData("Unknown", 1)]
-    public async Task Up_to_three_flaky_tests_are_reported_and_pass(string failing, int failed)
+    [InlineData("acknowledged and lost: put a")]
+    [InlineData("Assert.Equal() Failure: Values differ")]
+    [InlineData("StaleRead: no order of the operations explains the answer")]
+    [InlineData("System.TimeoutException : The operation has timed out.")]
+    [InlineData("System.InvalidOperationException : kv-node does not serve.")]
+    [InlineData("a write is missing\n" + Slow)]
+    [InlineData("")]
+    [InlineData(Slow + "\nacknowledged and lost: put a")]
+    [InlineData(Slow + "\nstore-0: {\"terminated\":{\"exitCode\":134}}")]
+    [InlineData(Slow + "\nstore-0: {\"exitCode\":137,\"reason\":\"OOMKilled\"}")]
+    [InlineData(Slow + "\noperator:\nUnhandled exception. System.NullReferenceException")]
+    [InlineData(Slow + "\n{\"level\":\"fatal\"}")]
+    [InlineData(Slow + "\nalarm CORRUPT")]
+    public async Task A_possible_safety_failure_fails_the_run_although_a_second_try_would_pass(string message)
     {
-        using var scratch = new TempDirectory();
-        var start = new ProcessStartInfo("bash", ["-c", Script, "run", scratch.Path, Runner])
+        Report("first", Row("Good", "Pass"), Row("Writes", "Fail", message));
+        Report("second", Row("Writes", "Pass"));
+
+        await ExpectAsync(passed: 1, failed: 1);
+
+        Assert.False(File.Exists(_folder["retried"]));
+    }
+
+    [Fact]
+    public async Task A_timeout_in_one_row_does_not_excuse_a_lost_write_in_another()
+    {
+        Report("first", Row("Writes", "Fail", Slow), Row("Writes", "Fail", "no key"), Row("Writes", "Pass"));
+        Report("second", Row("Writes", "Pass"));
+
+        await ExpectAsync(passed: 0, failed: 1);
+
+        Assert.False(File.Exists(_folder["retried"]));
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(3, 0)]
+    [InlineData(4, 1)]
+    public async Task Up_to_three_tests_that_timed_out_are_reported_and_pass(int count, int failed)
+    {
+        const string Message = Slow + "\nstore-0: {\"exitCode\":143}";
+        Report("first", [.. Enumerable.Range(1, count).Select(number => Row($"Slow{number}", "Fail", Message))]);
+        Report("second", Row("Slow1", "Pass"));
+
+        Assert.Contains("FLAKY A.Slow1\n", await ExpectAsync(count - failed, failed), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Fail")]
+    [InlineData("Skip")]
+    [InlineData(null)]
+    public async Task A_second_try_counts_only_if_it_runs_and_passes(string? result)
+    {
+        Report("first", Row("Slow", "Fail", Slow));
+        Report("second", result is null ? [] : [Row("Slow", result, Slow)]);
+
+        await ExpectAsync(passed: 0, failed: 1);
+
+        Assert.True(File.Exists(_folder["retried"]));
+    }
+
+    [Fact]
+    public async Task Methods_are_counted_instead_of_rows_and_skipped_ones_are_named()
+    {
+        Report("first", Row("Seeded", "Pass"), Row("Seeded", "Pass"), Row("Single", "Pass"), Row("Root", "Skip"));
+
+        Assert.Contains("skipped: A.Root\n", await ExpectAsync(passed: 2, failed: 0), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_program_that_crashes_or_runs_no_test_fails_the_run()
+    {
+        await ExpectAsync(passed: 0, failed: 1);
+        Report("first");
+        await ExpectAsync(passed: 0, failed: 1);
+        Report("first", Row("Good", "Pass"));
+        await ExpectAsync(passed: 1, failed: 1, exitCode: 134);
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    private static XElement Row(string method, string result, string message = "") => new(
+        "test",
+        new XAttribute("id", "1"),
+        new XAttribute("result", result),
+        new XAttribute("type", "A"),
+        new XAttribute("method", method),
+        result == "Fail" ? new XElement("failure", new XElement("message", message)) : null);
+
+    private void Report(string name, params XElement[] rows) =>
+        new XElement("assembly", new XAttribute("name", "P"), new XAttribute("errors", 0), rows).Save(_folder[name]);
+
+    private async Task<string> ExpectAsync(int passed, int failed, int exitCode = 0)
+    {
+        var start = new ProcessStartInfo("bash", ["-c", Script, "run", Program])
         {
             WorkingDirectory = ChartFiles.Root,
-            Environment = { ["FAILING"] = failing },
+            Environment = { ["FOLDER"] = _folder.Path, ["CODE"] = $"{exitCode}" },
         };
 
         (int code, string output, _) = await Tool.TryAsync(start, TimeSpan.FromMinutes(1));
 
+        Assert.EndsWith($"\n{passed} passed, {failed} failed\n", $"\n{output}", StringComparison.Ordinal);
         Assert.Equal(failed == 0, code == 0);
-        Assert.EndsWith($"\n{10 - failed} passed, {failed} failed\n", output, StringComparison.Ordinal);
-        Assert.All(failing.Split(' '), name => Assert.Equal(
-            name.StartsWith("Flaky", StringComparison.Ordinal),
-            output.Contains(
-                $"FLAKY A.{name}\n    A.{name}(seed: 1) [FAIL]\n      output of {name}\n", StringComparison.Ordinal)));
+        return output;
     }
 }

@@ -39,7 +39,7 @@ public sealed class ContainerTests : RealNodeTest
             isKept = await SurvivesOomKillAsync(cluster, member);
 
         Assert.InRange(kills, CrashesMax, int.MaxValue);
-        ExpectedFailures.Check(!isKept, $"{member} was replaced after {kills} OOM kills.");
+        Assert.True(isKept, $"{member} was replaced after {kills} OOM kills.");
     }
 
     [RealFact]
@@ -56,7 +56,7 @@ public sealed class ContainerTests : RealNodeTest
             || await KubectlAsync("get", "pods", "-o", "jsonpath={..state.terminated.exitCode}") == "0");
 
         bool isNoticed = await HappensWithinAsync(Reaction, () => IsDoneAsync(snapshot));
-        ExpectedFailures.Check(!isNoticed, "The snapshot's container succeeded, but the KvSnapshot is not done.");
+        Assert.True(isNoticed, "The snapshot's container succeeded, but the KvSnapshot is not done.");
     }
 
     [RealFact]
@@ -76,7 +76,7 @@ public sealed class ContainerTests : RealNodeTest
         await cluster.SuspendAsync(member);
         bool isReplaced = await HappensWithinAsync(Reaction, () => IsReplacedAsync(cluster, member));
 
-        ExpectedFailures.Check(isReplaced, $"{member} was replaced although only its sidecar had crashed.");
+        Assert.False(isReplaced, $"{member} was replaced although only its sidecar had crashed.");
     }
 
     private async Task<bool> SurvivesOomKillAsync(ScenarioCluster cluster, string member)

@@ -49,7 +49,7 @@ public sealed class NamespacePolicyTests : RealNodeTest
             || (await KubectlAsync("get", "events", "--field-selector=reason=FailedCreate,involvedObject.kind=Job"))
                 .Contains("must specify limits.memory", StringComparison.Ordinal));
 
-        ExpectedFailures.Check(!await IsDoneAsync(snapshot), "The snapshot's pod was rejected.");
+        Assert.True(await IsDoneAsync(snapshot), "The snapshot's pod was rejected.");
     }
 
     private async Task SetQuotaAsync(string limits)

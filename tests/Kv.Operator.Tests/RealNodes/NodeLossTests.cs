@@ -58,7 +58,7 @@ public sealed class NodeLossTests : RealNodeTest
         await node.ChangeAsync(repair);
         await UntilHealedAsync(cluster, pod => pod.Uid() != lost.Uid());
         await load.MustHoldAsync();
-        ExpectedFailures.Check(!isReplaced, $"{lost.Name()} was not replaced while its pod was stuck in Terminating.");
+        Assert.True(isReplaced, $"{lost.Name()} was not replaced while its pod was stuck in Terminating.");
     }
 
     private static async Task UntilHealedAsync(ScenarioCluster cluster, Func<V1Pod, bool> isWanted)

@@ -20,7 +20,7 @@ public sealed class VolumeTests : RealNodeTest
         await cluster.UntilReadyAsync();
 
         string message = CrashMessageOf(failing);
-        ExpectedFailures.Check(message.Contains("{\"", StringComparison.Ordinal), $"The status says '{message}'.");
+        Assert.False(message.Contains("{\"", StringComparison.Ordinal), $"The status says '{message}'.");
     }
 
     [RealFact]

@@ -1,0 +1,121 @@
+# The phases of the long tier. Sourced by run.sh.
+#
+# Tests of whole programs mostly wait, but they time out if other work competes with them. So they run one after the
+# other, and the work that needs only CPU time runs beside them at idle priority.
+
+can_run_real_cluster() { [ "$(id -u)" = 0 ] && has micromamba; }
+
+install_tools() {
+    local packages=()
+    if selected Kv.Operator.Tests && can_run_real_cluster; then
+        mapfile -t packages < <(bash tests/tools/cluster.sh packages)
+    fi
+    bash tests/tools/install-tools.sh "${packages[@]}"
+}
+
+use_tools() {
+    local tool folder
+    await_job tools && cat "$scratch/tools.log"
+    for tool in kubectl promtool; do
+        if folder=$(bash "tests/tools/get-$tool.sh"); then export PATH=$folder:$PATH; fi
+    done
+}
+
+# Tests start hundreds of nodes, and the native binary starts quickly. Only the operator's tests need the images.
+build_native() {
+    if selected Kv.Operator.Tests; then
+        idle bash tests/tools/build-images.sh "$PWD/artifacts/images" artifacts/published
+    else
+        idle bash tests/tools/publish-node.sh artifacts/published -p:RunAnalyzers=false -p:UseSharedCompilation=false
+    fi
+}
+
+use_native() {
+    await_job native || return
+    export KV_NODE=$PWD/artifacts/published/kv-node KV_IMAGE_STORAGE=$PWD/artifacts/images
+}
+
+run_simulated_tests() {
+    local wrap=(chrt --idle 0) project_seconds_max=4200
+    ! selected Kv.Simulation.Tests || execute "$scratch/Kv.Simulation.Tests" Kv.Simulation.Tests -failSkips
+    ! selected Kv.Operator.Tests ||
+        execute "$scratch/Kv.Operator.Tests" Kv.Operator.Tests -failSkips "${simulated_classes[@]}"
+}
+
+count_simulated_tests() {
+    local project
+    await_job simulations && grep -av '^ *$' "$scratch/simulations.log"
+    for project in Kv.Simulation.Tests Kv.Operator.Tests; do
+        ! selected "$project" || count_results "$scratch/$project" "$project"
+    done
+}
+
+# This build has its own folder, because the tests are running from the other one. It enforces all style rules except
+# the order of usings and the few rules that the compiler cannot run, so dotnet format checks only those.
+check_source() {
+    local status=0
+    idle dotnet build KvOperator.sln -c Release -v q --nologo -m:1 -p:RestoreLockedMode=true \
+        --artifacts-path "$PWD/artifacts/analyzed" || status=1
+    dotnet build-server shutdown --vbcscompiler > /dev/null
+    idle dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049 || status=1
+    return "$status"
+}
+
+# The operator and the sandbox's fake Kubernetes are tested against real Kubernetes, which stores its objects in
+# kv-node. If micromamba is not available to download Kubernetes, all tests use the sandbox.
+run_operator_tests() {
+    local programs wrap=() not_real=()
+    if ! has micromamba; then
+        say "no micromamba, and so no Kubernetes: its tests run in the sandbox"
+        phase "Kv.Operator.Tests, sandbox" run_tests Kv.Operator.Tests "${long_classes[@]}"
+        return
+    fi
+    if can_run_real_cluster; then
+        run_real_cluster_tests
+        not_real=(-trait- Kubernetes=real)
+    else
+        say "not root, so no real nodes: their scenarios run in the sandbox, and the tests in RealNodes are skipped"
+    fi
+    phase "Kv.Operator.Tests, sandbox" run_tests Kv.Operator.Tests \
+        -trait- Kubernetes=own "${not_real[@]}" "${long_classes[@]}"
+    programs=$(bash tests/tools/get-kubernetes.sh) || say "no Kubernetes: tests that need it will fail"
+    wrap=(bash tests/tools/in-network.sh)
+    KV_KUBERNETES=${programs:-/nowhere} phase "Kv.Operator.Tests, real control plane" run_tests Kv.Operator.Tests \
+        -trait Kubernetes=own -trait Kubernetes=both -trait- Kubernetes=sandbox "${not_real[@]}"
+}
+
+# These tests mostly wait, so more of them run at once than there are cores. If this script dies, the cluster ends too.
+run_real_cluster_tests() {
+    local -x KV_CLUSTER_DIR=/var/tmp/kv-cluster-$$
+    local wrap=(bash tests/tools/cluster.sh run) failed_before
+    failed_before=$(names_with Fail)
+    step "start the real cluster" bash tests/tools/cluster.sh up --owner $$ || return
+    phase "Kv.Operator.Tests, real nodes" run_tests Kv.Operator.Tests -trait Kubernetes=real -maxThreads 5
+    [ "$(names_with Fail)" = "$failed_before" ] || bash tests/tools/cluster.sh report
+    step "end the real cluster" bash tests/tools/cluster.sh down
+}
+
+run_long_tier() {
+    local project built=yes
+    start_job tools install_tools
+    step "build" build || built=no
+    phase "wait for the tools" use_tools # also after a failed build, so that apt is not interrupted
+    [ "$built" = yes ] || return
+
+    start_job native build_native
+    run_quick_tests
+    step "wait for the native build" use_native
+
+    start_job simulations run_simulated_tests
+    [ "$all" = no ] || start_job analyzers check_source
+    for project in "${projects[@]}"; do
+        case $project in
+            Kv.Node.Tests | Kv.Simulation.Tests) ;;
+            Kv.Operator.Tests) run_operator_tests ;;
+            Kv.Interop.Tests) phase "$project" run_tests "$project" -maxThreads 3 ;; # they often wait for elections
+            *) phase "$project" run_tests "$project" ;;
+        esac
+    done
+    phase "wait for the simulated tests" count_simulated_tests
+    [ "$all" = no ] || step "wait for the analyzers and the format check" await_job analyzers
+}

@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# Installs the Debian packages that the long tests need (as root or with sudo), and downloads their other tools into
+# the cache. No service is started. If something is unavailable, the script names it, and the tests that need it fail.
+#
+#   tests/tools/install-tools.sh [PACKAGE...]      also installs these packages
+set -uo pipefail
+cd "$(dirname "$0")/../.."
+
+etcd_versions=(3.5.30 3.5.16) # answers are compared with the first; the second writes stale member lists
+
+as_root() {
+    if [ "$(id -u)" = 0 ]; then "$@"; else sudo -n "$@"; fi
+}
+
+# A package may start its service when it is installed; policy-rc.d is Debian's way to prevent that.
+install_packages() {
+    local policy=/usr/sbin/policy-rc.d made=no status=0
+    if [ ! -e "$policy" ]; then
+        printf '#!/bin/sh\nexit 101\n' | as_root tee "$policy" >/dev/null && as_root chmod +x "$policy" && made=yes
+    fi
+    as_root apt-get update -qq &&
+        as_root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 \
+            apt-get install -y -qq --no-install-recommends "$@" >/dev/null || status=$?
+    [ "$made" = no ] || as_root rm -f "$policy"
+    return "$status"
+}
+
+missing=("$@")
+command -v etcd >/dev/null || missing+=(etcd-server)
+command -v etcdctl >/dev/null || missing+=(etcd-client)
+command -v gcc >/dev/null && command -v objcopy >/dev/null || missing+=(gcc libc6-dev)
+[ -e /usr/include/nghttp2/nghttp2.h ] || missing+=(libnghttp2-dev)
+command -v h2load >/dev/null || missing+=(nghttp2-client)
+command -v xz >/dev/null || missing+=(xz-utils)
+command -v curl >/dev/null || missing+=(curl)
+command -v jq >/dev/null || missing+=(jq)
+command -v lua5.1 >/dev/null || missing+=(lua5.1)
+command -v npm >/dev/null || missing+=(npm)
+command -v unzip >/dev/null || missing+=(unzip)
+command -v buildah >/dev/null || missing+=(buildah)
+command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
+command -v debootstrap >/dev/null || missing+=(debootstrap)
+command -v ip >/dev/null || missing+=(iproute2)
+if [ "${#missing[@]}" -gt 0 ]; then
+    echo "installing ${missing[*]}"
+    install_packages "${missing[@]}" || echo "could not install ${missing[*]}: tests that need them will fail"
+fi
+
+for version in "${etcd_versions[@]}"; do
+    bash tests/tools/get-etcd.sh "$version" > /dev/null || echo "no etcd $version: tests that need it will fail"
+done
+for tool in s3rver kubernetes-models kubectl promtool; do
+    bash "tests/tools/get-$tool.sh" > /dev/null || echo "no $tool: tests that need it will fail"
+done
