@@ -160,6 +160,7 @@ internal sealed class ContainerRunner(
                 variables.TryAdd("KUBERNETES_SERVICE_HOST", options.Server.Host);
                 variables.TryAdd("KUBERNETES_SERVICE_PORT", $"{options.Server.Port}");
                 QuickStart.AddTo(variables!);
+                HostLibraries.AddTo(variables);
                 return (image, variables);
             }
 
