@@ -24,7 +24,7 @@ internal static class ApiReference
         In a field's path, `[]` stands for each item of a list and `{}` for each value of a map. A field marked
         "required" must be set whenever its parent is set.
 
-        This page and the [CRDs](../crds) are generated from the types in `operator/Kv.Operator/Api`. To regenerate
+        This page and the [CRDs](../crds) are generated from the types in `operator/Kv.Operator.Api`. To regenerate
         them, run the tests `ApiReferenceTests` and `CrdTests` with `KV_REWRITE=1`.
 
         """;

@@ -1,7 +1,7 @@
 namespace Kv.Operator.Api;
 
 /// <summary>Validation patterns for CRD fields. The API server shows them to users in its error messages.</summary>
-internal static class Patterns
+public static class Patterns
 {
     /// <summary>A Kubernetes object name (RFC 1123 subdomain).</summary>
     public const string ObjectName = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$";
@@ -18,8 +18,7 @@ internal static class Patterns
         "^((\\*\\.)?[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?(\\.[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?)*" +
         "|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$";
 
-    /// <summary>A duration in minutes, hours, days or weeks, such as 90m or 30d; see
-    /// <see cref="Snapshots.DurationText"/>.</summary>
+    /// <summary>A duration in minutes, hours, days or weeks, such as 90m or 30d.</summary>
     public const string Span = "^[1-9][0-9]{0,5}[mhdw]$";
 
     /// <summary>Five cron fields, each a list of values, ranges and steps. The operator checks later that the dates

@@ -31,8 +31,7 @@ public static class Names
     /// <summary>On a cluster: changing the value requests a CA rotation.</summary>
     public const string RotateAuthority = "kvoperator.io/rotate-authority";
 
-    /// <summary>On a cluster that has lost quorum: requests a recovery; see <see cref="Planning.RecoveryRequest"/>.
-    /// </summary>
+    /// <summary>On a cluster that has lost quorum: requests a recovery.</summary>
     public const string Recover = "kvoperator.io/recover";
 
     /// <summary>On the surviving member's pod while it runs with --force-new-cluster: the recovery's sequence number.
@@ -55,7 +54,7 @@ public static class Names
     /// <summary>On a claim that was taken over from a deleted KvCluster.</summary>
     public const string Resumed = "kvoperator.io/resumed";
 
-    /// <summary>On a claim: where its data was written; see <see cref="Objects.ClaimHome"/>.</summary>
+    /// <summary>On a claim: where its data was written.</summary>
     public const string Home = "kvoperator.io/home";
 
     /// <summary>On a copied claim that a new cluster starts from: the ID of the original cluster.</summary>

@@ -16,7 +16,7 @@ namespace Kv.Operator.Api;
     "spec.storage.quota cannot be larger than spec.storage.size")]
 public sealed class StorageSpec : ApiModel
 {
-    internal const string Copy = "Copy";
+    public const string Copy = "Copy";
 
     [Default]
     [Pattern(Patterns.Bytes)]
