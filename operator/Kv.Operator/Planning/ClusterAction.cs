@@ -77,13 +77,13 @@ public abstract record ClusterAction(string Why)
     }
 
     /// <summary>Adds the finalizer, so that deleting the cluster waits for the operator's cleanup.</summary>
-    public sealed record TakeInHand(string Why) : ClusterAction(Why);
+    public sealed record AddFinalizer(string Why) : ClusterAction(Why);
 
-    public sealed record LetGo(string Why) : ClusterAction(Why);
+    public sealed record RemoveFinalizer(string Why) : ClusterAction(Why);
 
     // Actions that only update the record.
 
-    public sealed record LatchCluster(ulong ClusterId, string Why) : ClusterAction(Why)
+    public sealed record RecordClusterId(ulong ClusterId, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record with { ClusterId = ClusterId };
@@ -113,7 +113,7 @@ public abstract record ClusterAction(string Why)
     }
 
     /// <summary>Restores a member that is missing from the record.</summary>
-    public sealed record Recall(string Member, int Serial, MemberPhase Phase, string Why) : ClusterAction(Why)
+    public sealed record RebuildStatus(string Member, int Serial, MemberPhase Phase, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange()

@@ -15,7 +15,7 @@ public static class AccessConditions
     /// <summary>A member refuses connections while it starts, which is no fault.</summary>
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>Adds the conditions to a new status that has all its other conditions.</summary>
+    /// <summary>Updates both conditions in a new status.</summary>
     public static void Write(ClusterLayout layout, Observation seen, Step step, KvClusterStatus status)
     {
         (string Member, ConnectionFailure Cause)[] failures =
@@ -26,6 +26,7 @@ public static class AccessConditions
                 .ThenBy(each => each.Key, StringComparer.Ordinal)
                 .Select(each => (each.Key, each.Value)),
         ];
+        var own = new List<V1Condition>();
         if (failures.Length > 0)
         {
             string message = string.Join(' ', failures.GroupBy(each => each.Cause.Text, each => each.Member)
@@ -39,8 +40,10 @@ public static class AccessConditions
             Add(AuthorityLost, loss.Reason, loss.Message);
         else if (seen.AuthorityRotation is null && Find(layout.Cluster.Status, AuthorityLost) is { } last)
             Add(AuthorityLost, last.Reason, last.Message); // the CA could not be read
+        status.Conditions =
+            ConditionList.Replace(status.Conditions, each => each.Type is MemberUnreachable or AuthorityLost, own);
 
-        void Add(string type, string reason, string message) => status.Conditions!.Add(new V1Condition
+        void Add(string type, string reason, string message) => own.Add(new V1Condition
         {
             Type = type,
             Status = "True",

@@ -33,7 +33,7 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
             Publish(layout, await ReleaseAsync(layout, claim, reasonToKeep, stop));
         if (pods.Length + claims.Length > 0)
             return false;
-        Publish(layout, new ClusterAction.LetGo("The cluster was deleted. Cleanup is complete."));
+        Publish(layout, new ClusterAction.RemoveFinalizer("The cluster was deleted. Cleanup is complete."));
         return true;
     }
 

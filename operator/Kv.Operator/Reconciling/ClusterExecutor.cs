@@ -27,8 +27,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         ClusterAction action,
         CancellationToken stop) => action switch
         {
-            ClusterAction.TakeInHand => SetFinalizerAsync(layout, isWanted: true, stop),
-            ClusterAction.LetGo => SetFinalizerAsync(layout, isWanted: false, stop),
+            ClusterAction.AddFinalizer => SetFinalizerAsync(layout, isWanted: true, stop),
+            ClusterAction.RemoveFinalizer => SetFinalizerAsync(layout, isWanted: false, stop),
             ClusterAction.CreateVolume create => CreateAsync(NewVolume(layout, seen, create.Member), stop),
             ClusterAction.MarkVolume mark => ChangeVolumeAsync(
                 layout, mark.Member, mark.Uid, claim => Mark(layout, claim, mark.ClusterId), stop),

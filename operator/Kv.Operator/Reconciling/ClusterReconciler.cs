@@ -71,7 +71,7 @@ public sealed class ClusterReconciler(
         {
             ClusterAction.Nothing or ClusterAction.Blocked => Heartbeat,
             ClusterAction.Wait wait => PauseBeforeNext($"{@namespace}/{name}", wait),
-            ClusterAction.LetGo => null,
+            ClusterAction.RemoveFinalizer => null,
             _ => TimeSpan.FromMilliseconds(50), // observe the result and plan again
         };
     }
@@ -206,9 +206,9 @@ public sealed class ClusterReconciler(
     private static Step BlockedBy(DesiredCluster wanted, ClusterAction obstacle) => obstacle switch
     {
         ClusterAction.Blocked { Obstacle: Obstacle.InvalidSpec } =>
-            new Step(wanted with { Problem = obstacle.Why }, "specification", obstacle),
-        ClusterAction.Wait => new Step(wanted, "bootstrap", obstacle),
-        _ => new Step(wanted, "foreign objects", obstacle),
+            new Step(wanted with { Problem = obstacle.Why }, ProgressReason.InvalidSpec, obstacle),
+        ClusterAction.Wait => new Step(wanted, ProgressReason.Forming, obstacle),
+        _ => new Step(wanted, ProgressReason.ForeignObject, obstacle),
     };
 
     /// <summary>Plans the next step. A problem with a Service or certificate blocks a new cluster. An existing cluster
@@ -219,15 +219,15 @@ public sealed class ClusterReconciler(
     {
         if (obstacle is not null && found.Record.ClusterId == 0)
             return BlockedBy(wanted, obstacle);
-        (string rule, ClusterAction action) = ClusterPlan.Explain(wanted, found);
+        (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(wanted, found);
         if (obstacle is null)
-            return new Step(wanted, rule, action);
+            return new Step(wanted, rule.Reason, action);
 
         Step blocked = BlockedBy(wanted, obstacle);
         bool isIdle = action is ClusterAction.Nothing || (isBlind && action.IsPassive);
         return isIdle
             ? blocked
-            : new Step(blocked.Desired, rule, action) { Beside = obstacle as ClusterAction.Blocked };
+            : new Step(blocked.Desired, rule.Reason, action) { Beside = obstacle as ClusterAction.Blocked };
     }
 
     private static bool IsTouched(DesiredCluster wanted) =>

@@ -3,7 +3,6 @@ using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Operator.Planning.Rules;
-using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Reconciling;
 
@@ -11,60 +10,11 @@ namespace Kv.Operator.Reconciling;
 /// alert on them; do not change them.</summary>
 public static class Conditions
 {
-    private const string AllAsWanted = "AllAsWanted";
-
-    private static readonly Dictionary<string, string> Reasons = new()
-    {
-        ["delete"] = "Deleting",
-        ["pause"] = "Paused",
-        ["specification"] = "InvalidSpec",
-        ["add finalizer"] = "Forming",
-        ["restored objects"] = "Recalling",
-        ["foreign objects"] = "ForeignObject",
-        ["recovery"] = "Recovering",
-        ["recall"] = "Recalling",
-        ["bootstrap"] = "Forming",
-        ["lost data"] = "DataLost",
-        ["clear away"] = "Repairing",
-        ["reattach"] = "Repairing",
-        ["refused recovery"] = "QuorumLost",
-        ["source of the adoption"] = "Joining",
-        ["quorum"] = "QuorumLost",
-        ["corrupt member"] = "Repairing",
-        ["full store"] = "MakingRoom",
-        ["cancel a move"] = "Repairing",
-        ["finish removal"] = "Removing",
-        ["finish joining"] = "Joining",
-        ["open to clients"] = "Joining",
-        ["scale in the sick"] = "Scaling",
-        ["repair"] = "Repairing",
-        ["blocked removal"] = "Removing",
-        ["members of the source"] = "Joining",
-        ["members before the roll"] = "Rolling",
-        ["scale out before a roll"] = "Scaling",
-        ["upgrade without a snapshot"] = "Rolling",
-        ["roll"] = "Rolling",
-        ["scale"] = "Scaling",
-        ["blocked joining"] = "Joining",
-        ["finalize"] = "Finalizing",
-        ["grow volumes"] = "GrowingVolumes",
-        ["still full"] = "MakingRoom",
-        ["pods that end"] = "Repairing",
-        ["snapshot before an upgrade"] = "TakingSnapshot",
-        ["refused version"] = "Rolling",
-        ["version"] = "Rolling",
-        ["version of the data"] = "Rolling",
-        ["version of the cluster"] = "Rolling",
-        ["defragment"] = "Defragmenting",
-        ["volumes that grow"] = "GrowingVolumes",
-        ["remains"] = "Removing",
-        ["needless recovery"] = AllAsWanted,
-        ["unready pods"] = "Joining",
-        ["move"] = "Repairing",
-    };
-
-    /// <summary>Maps a planning rule to its condition reason or phase.</summary>
-    public static string ReasonOf(string rule) => Reasons.GetValueOrDefault(rule, AllAsWanted);
+    private static readonly string[] OwnTypes =
+    [
+        "SpecValid", "Paused", "Available", "Ready", "Progressing", "Degraded", "MembersUpdated", "StorageReady",
+        "Adopted", "Stalled", FaultTolerance.ConditionType, Exposure.ConditionType,
+    ];
 
     public static void Write(
         ClusterLayout layout, PlanContext scene, Step step, Exposure exposure, KvClusterStatus status)
@@ -77,11 +27,10 @@ public static class Conditions
             scene.Desired.Problem ?? "");
         writer.Set("Paused", scene.Desired.IsPaused, scene.Desired.IsPaused ? "Paused" : "NotPaused", "");
         Available(writer, scene, step);
-        writer.Set("Ready", isDone, isDone ? AllAsWanted : blocked?.Obstacle.ToString() ?? ReasonOf(step.Rule),
-            isDone ? "" : step.Message);
+        string reason = blocked?.Obstacle.ToString() ?? step.Reason.ToString();
+        writer.Set("Ready", isDone, isDone ? nameof(ProgressReason.AllAsWanted) : reason, isDone ? "" : step.Message);
         bool isMoving = !isDone && blocked is null && !scene.Desired.IsPaused;
-        writer.Set("Progressing", isMoving,
-            isMoving || blocked is null ? ReasonOf(step.Rule) : blocked.Obstacle.ToString(), step.Message);
+        writer.Set("Progressing", isMoving, reason, step.Message);
         Degraded(writer, scene, blocked ?? step.Beside, step.AdoptionDelay);
         Updated(writer, scene);
         Storage(writer, scene);
@@ -89,14 +38,11 @@ public static class Conditions
         if (FaultTolerance.Of(scene, status) is { } tolerance)
             writer.Set(FaultTolerance.ConditionType, tolerance.IsTolerant, tolerance.Reason, tolerance.Message);
         writer.Set(Exposure.ConditionType, exposure.IsOpen, exposure.Reason, exposure.Message);
-        status.Conditions =
-            [.. DeploymentTools.Adapt(writer.Written, step, status.Conditions, scene.Now), .. OfSchedules(status)];
+        status.Conditions = ConditionList.Replace(
+            status.Conditions,
+            condition => OwnTypes.Contains(condition.Type),
+            DeploymentTools.Adapt(writer.Written, step, status.Conditions, scene.Now));
     }
-
-    /// <summary>The snapshot schedule's conditions, which another controller writes and which must be preserved.
-    /// </summary>
-    private static IEnumerable<V1Condition> OfSchedules(KvClusterStatus status) =>
-        (status.Conditions ?? []).Where(ScheduleReconciler.Writes);
 
     private static void Available(Writer writer, PlanContext scene, Step step)
     {

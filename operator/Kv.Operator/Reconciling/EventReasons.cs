@@ -13,7 +13,7 @@ public static class EventReasons
 
     /// <summary>Whether an action only carries out a decision that has its own event.</summary>
     public static bool IsRoutine(ClusterAction action) => action
-        is ClusterAction.TakeInHand or ClusterAction.CreateVolume or ClusterAction.MarkVolume
+        is ClusterAction.AddFinalizer or ClusterAction.CreateVolume or ClusterAction.MarkVolume
         or ClusterAction.OpenToClients or ClusterAction.EnterPhase { IsEndOfJoining: true }
         or ClusterAction.CreatePod { Start: PodStart.FormCluster or PodStart.JoinCluster };
 
@@ -22,12 +22,12 @@ public static class EventReasons
         ClusterAction.Blocked blocked => blocked.Obstacle.ToString(),
         ClusterAction.Nothing => "Nothing",
         ClusterAction.Wait => "Wait",
-        ClusterAction.TakeInHand => "TakeInHand",
-        ClusterAction.LetGo => "LetGo",
-        ClusterAction.LatchCluster => "LatchCluster",
+        ClusterAction.AddFinalizer => "TakeInHand",
+        ClusterAction.RemoveFinalizer => "LetGo",
+        ClusterAction.RecordClusterId => "LatchCluster",
         ClusterAction.EndAdoption => "EndAdoption",
         ClusterAction.Join => "Join",
-        ClusterAction.Recall => "Recall",
+        ClusterAction.RebuildStatus => "Recall",
         ClusterAction.EnterPhase => "EnterPhase",
         ClusterAction.Forget => "Forget",
         ClusterAction.BeginRecovery => "BeginRecovery",

@@ -16,7 +16,7 @@ internal static class EventText
     private static string? SummaryOf(ClusterAction action) => action switch
     {
         ClusterAction.Join join => $"Adding member {join.Member}",
-        ClusterAction.Recall recall => $"Recording member {recall.Member} again",
+        ClusterAction.RebuildStatus recall => $"Recording member {recall.Member} again",
         ClusterAction.EnterPhase { Phase: MemberPhase.Joining } enter => $"Member {enter.Member} is joining",
         ClusterAction.EnterPhase { Phase: MemberPhase.Ready } enter => $"Member {enter.Member} is ready",
         ClusterAction.EnterPhase { Phase: MemberPhase.Leaving } enter => $"Member {enter.Member} is leaving",

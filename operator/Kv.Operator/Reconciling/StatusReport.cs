@@ -122,22 +122,22 @@ public static class StatusReport
         (_, { Quorum.Holds: false }) when !step.IsLockedOut => "Unavailable",
         (ClusterAction.Blocked, _) => "Blocked",
         (ClusterAction.Nothing, _) => "Running",
-        _ => Conditions.ReasonOf(step.Rule),
+        _ => step.Reason.ToString(),
     };
 
     private static KvOperationStatus? OperationOf(Step step, KvOperationStatus? before, DateTimeOffset now)
     {
         if (step.Action is ClusterAction.Nothing or ClusterAction.Blocked)
             return null;
-        string type = Conditions.ReasonOf(step.Rule);
+        string type = step.Reason.ToString();
         return before?.Type == type
             ? before
             : new KvOperationStatus { Type = type, Reason = step.Message, StartedAt = now.UtcDateTime };
     }
 }
 
-/// <summary>The result of one planning run: the desired state, the rule that matched, and its action.</summary>
-public sealed record Step(DesiredCluster Desired, string Rule, ClusterAction Action)
+/// <summary>The result of one planning run: the desired state, and the matching rule's reason and action.</summary>
+public sealed record Step(DesiredCluster Desired, ProgressReason Reason, ClusterAction Action)
 {
     /// <summary>A problem that blocks something other than this action, if any.</summary>
     public ClusterAction.Blocked? Beside { get; init; }

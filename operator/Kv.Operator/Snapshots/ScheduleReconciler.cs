@@ -149,12 +149,9 @@ public sealed class ScheduleReconciler(
         V1KvCluster changed = KubernetesJson.Clone(cluster);
         changed.Status ??= new KvClusterStatus();
         changed.Status.Snapshots = status;
-        V1Condition[] conditions =
-        [
-            .. (changed.Status.Conditions ?? []).Where(each => !Writes(each)),
-            .. own.OfType<V1Condition>(),
-        ];
-        if (conditions.Length > 0 || changed.Status.Conditions is not null)
+        IList<V1Condition> conditions =
+            ConditionList.Replace(changed.Status.Conditions, Writes, own.OfType<V1Condition>());
+        if (conditions.Count > 0 || changed.Status.Conditions is not null)
             changed.Status.Conditions = conditions;
         bool isSame = KubernetesJson.Serialize(changed.Status) ==
             KubernetesJson.Serialize(cluster.Status ?? new KvClusterStatus());

@@ -63,16 +63,21 @@ public static class SnapshotReport
 
         // Without Stalled, Helm and Flux would wait for a failed snapshot until their timeout.
         V1Condition ready = Say("Ready", phase == Done ? "True" : "False");
-        status.Conditions = phase == Failed ? [ready, Say("Stalled", "True")] : [ready];
+        status.Conditions = ConditionList.Replace(
+            status.Conditions,
+            each => each.Type is "Ready" or "Stalled",
+            phase == Failed ? [ready, Say("Stalled", "True")] : [ready]);
         return status;
     }
 
     /// <summary>When the snapshot started waiting; null before its first reconcile.</summary>
-    public static DateTime? SinceOf(V1KvSnapshot snapshot) =>
-        snapshot.Status?.Conditions?.FirstOrDefault()?.LastTransitionTime;
+    public static DateTime? SinceOf(V1KvSnapshot snapshot) => ReadyOf(snapshot)?.LastTransitionTime;
 
-    public static string? ReasonOf(V1KvSnapshot snapshot) => snapshot.Status?.Conditions?.FirstOrDefault()?.Reason;
+    public static string? ReasonOf(V1KvSnapshot snapshot) => ReadyOf(snapshot)?.Reason;
 
     public static bool AreEqual(KvSnapshotStatus? left, KvSnapshotStatus right) =>
         left is not null && KubernetesJson.Serialize(left) == KubernetesJson.Serialize(right);
+
+    private static V1Condition? ReadyOf(V1KvSnapshot snapshot) =>
+        snapshot.Status?.Conditions?.FirstOrDefault(each => each.Type == "Ready");
 }

@@ -262,13 +262,13 @@ public sealed class PlanTranscripts
                 .. _answers.Select(each => each.LeaderId == 0 ? each : each with { LeaderId = _leader }),
             ],
         };
-        (string rule, ClusterAction action) = ClusterPlan.Explain(_wanted, found);
+        (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(_wanted, found);
         IEnumerable<string> details = action.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Where(property => !Hidden.Contains(property.Name))
             .Select(property => (property.Name, Value: $"{property.GetValue(action)}"))
             .Where(property => property.Value is not ("" or "False"))
             .Select(property => $" {property.Name}={property.Value}");
-        return $"{action.GetType().Name}{string.Concat(details)}   [{rule}]\n  {action.Why}";
+        return $"{action.GetType().Name}{string.Concat(details)}   [{rule.Name}]\n  {action.Why}";
     }
 
     private static DateTimeOffset? Ago(Command command, string name) =>

@@ -119,10 +119,10 @@ public sealed class SimulatedCluster(Random random)
     {
         switch (action)
         {
-            case ClusterAction.TakeInHand:
+            case ClusterAction.AddFinalizer:
                 HasFinalizer = true;
                 break;
-            case ClusterAction.LetGo:
+            case ClusterAction.RemoveFinalizer:
                 Demand(Pods.Count == 0, "pods are left");
                 HasFinalizer = false;
                 break;

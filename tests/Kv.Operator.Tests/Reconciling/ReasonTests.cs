@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Kv.Operator.Planning;
+using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -35,8 +36,9 @@ public sealed partial class ReasonTests
     [Fact]
     public async Task Every_action_and_obstacle_emits_an_event_in_some_scenario()
     {
-        IEnumerable<string> actions = typeof(ClusterAction).GetNestedTypes().Select(type => type.Name)
-            .Except([nameof(ClusterAction.Nothing), nameof(ClusterAction.Wait), nameof(ClusterAction.Blocked)]);
+        IEnumerable<string> actions = typeof(ClusterAction).GetNestedTypes()
+            .Except([typeof(ClusterAction.Nothing), typeof(ClusterAction.Wait), typeof(ClusterAction.Blocked)])
+            .Select(type => EventReasons.Of((ClusterAction)RuntimeHelpers.GetUninitializedObject(type)));
         HashSet<string> told =
             [.. (await Worlds.Value).SelectMany(world => world.Events).Select(line => line.Split(' ')[1])];
 

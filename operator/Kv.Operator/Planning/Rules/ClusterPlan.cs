@@ -1,8 +1,5 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Returns the next action, or null if the rule does not apply.</summary>
-public delegate ClusterAction? Rule(PlanContext scene);
-
 /// <summary>Computes the next action from the desired and observed state alone, so a lost, repeated or outdated step is
 /// simply planned again.
 ///
@@ -11,68 +8,72 @@ public delegate ClusterAction? Rule(PlanContext scene);
 /// members.</summary>
 public static class ClusterPlan
 {
+    /// <summary>Applies if no rule in <see cref="Order"/> does.</summary>
+    private static readonly PlanRule Idle =
+        new("", ProgressReason.AllAsWanted, scene => new ClusterAction.Nothing(Summary(scene)));
+
     /// <summary>The rules in priority order. The first that returns an action wins.</summary>
-    public static IReadOnlyList<(string Name, Rule Rule)> Order { get; } =
+    public static IReadOnlyList<PlanRule> Order { get; } =
     [
-        ("delete", LifecycleRules.Delete),
-        ("pause", LifecycleRules.Pause),
-        ("specification", LifecycleRules.RefuseInvalid),
-        ("add finalizer", FormationRules.TakeInHand),
-        ("restored objects", CopyRules.Prepare),
-        ("foreign objects", FormationRules.RefuseForeignObjects),
-        ("recovery", RecoveryRules.Recover),
-        ("recall", FormationRules.Recall),
-        ("bootstrap", FormationRules.Bootstrap),
-        ("lost data", QuorumRules.ReportLostData),
-        ("clear away", ReattachRules.DeleteDeadPod),
-        ("reattach", ReattachRules.Reattach),
-        ("refused recovery", RecoveryRules.RefuseRequest),
-        ("source of the adoption", AdoptionRules.ReportSource),
-        ("quorum", QuorumRules.WaitForQuorum),
-        ("corrupt member", AlarmRules.ReplaceCorrupt),
-        ("full store", AlarmRules.ReclaimSpace),
-        ("cancel a move", PlacementRules.Cancel),
-        ("finish removal", RemovalRules.Continue),
-        ("finish joining", JoiningRules.Continue),
-        ("open to clients", JoiningRules.OpenToClients),
-        ("scale in the sick", ScaleRules.RemoveUnhealthy),
-        ("repair", RepairRules.Repair),
-        ("blocked removal", RemovalRules.ReportBlocked),
-        ("members of the source", AdoptionRules.AwaitSource),
-        ("members before the roll", RollingUpdateRules.CompareMembers),
-        ("scale out before a roll", ScaleRules.GrowToSafety),
-        ("upgrade without a snapshot", UpgradeRules.SkipSnapshot),
-        ("roll", RollingUpdateRules.Roll),
-        ("scale", ScaleRules.Scale),
-        ("blocked joining", JoiningRules.AwaitJoin),
-        ("finalize", AdoptionRules.Finalize),
-        ("grow volumes", VolumeRules.Grow),
-        ("still full", AlarmRules.ReportFull),
-        ("pods that end", ReattachRules.AwaitEnd),
-        ("snapshot before an upgrade", UpgradeRules.TakeSnapshot),
-        ("refused version", VersionRules.Refuse),
-        ("version", VersionRules.CompareToDesired),
-        ("version of the data", VersionRules.AwaitData),
-        ("version of the cluster", VersionRules.CompareCluster),
-        ("defragment", MaintenanceRules.Defragment),
-        ("volumes that grow", VolumeRules.AwaitGrowth),
-        ("remains", RemovalRules.AwaitCleanup),
-        ("needless recovery", RecoveryRules.RefuseUnneeded),
-        ("unready pods", JoiningRules.AwaitReadiness),
-        ("move", PlacementRules.Move),
+        new("delete", ProgressReason.Deleting, LifecycleRules.Delete),
+        new("pause", ProgressReason.Paused, LifecycleRules.Pause),
+        new("validate spec", ProgressReason.InvalidSpec, LifecycleRules.RefuseInvalid),
+        new("add finalizer", ProgressReason.Forming, FormationRules.AddFinalizer),
+        new("prepare restored objects", ProgressReason.Recalling, CopyRules.Prepare),
+        new("report foreign objects", ProgressReason.ForeignObject, FormationRules.RefuseForeignObjects),
+        new("recover quorum", ProgressReason.Recovering, RecoveryRules.Recover),
+        new("rebuild status", ProgressReason.Recalling, FormationRules.RebuildStatus),
+        new("bootstrap", ProgressReason.Forming, FormationRules.Bootstrap),
+        new("report lost data", ProgressReason.DataLost, QuorumRules.ReportLostData),
+        new("delete dead pod", ProgressReason.Repairing, ReattachRules.DeleteDeadPod),
+        new("recreate pod", ProgressReason.Repairing, ReattachRules.Reattach),
+        new("reject invalid recovery", ProgressReason.QuorumLost, RecoveryRules.RefuseRequest),
+        new("report unreachable etcd", ProgressReason.Joining, AdoptionRules.ReportSource),
+        new("wait for quorum", ProgressReason.QuorumLost, QuorumRules.WaitForQuorum),
+        new("replace corrupt member", ProgressReason.Repairing, AlarmRules.ReplaceCorrupt),
+        new("reclaim space", ProgressReason.MakingRoom, AlarmRules.ReclaimSpace),
+        new("cancel move", ProgressReason.Repairing, PlacementRules.Cancel),
+        new("finish removal", ProgressReason.Removing, RemovalRules.Continue),
+        new("finish joining", ProgressReason.Joining, JoiningRules.Continue),
+        new("add to client service", ProgressReason.Joining, JoiningRules.OpenToClients),
+        new("remove unhealthy member", ProgressReason.Scaling, ScaleRules.RemoveUnhealthy),
+        new("repair", ProgressReason.Repairing, RepairRules.Repair),
+        new("report blocked removal", ProgressReason.Removing, RemovalRules.ReportBlocked),
+        new("check etcd members", ProgressReason.Joining, AdoptionRules.AwaitSource),
+        new("check membership", ProgressReason.Rolling, RollingUpdateRules.CompareMembers),
+        new("scale out for rollout", ProgressReason.Scaling, ScaleRules.GrowToSafety),
+        new("skip upgrade snapshot", ProgressReason.Rolling, UpgradeRules.SkipSnapshot),
+        new("rolling update", ProgressReason.Rolling, RollingUpdateRules.Roll),
+        new("scale", ProgressReason.Scaling, ScaleRules.Scale),
+        new("wait for joining member", ProgressReason.Joining, JoiningRules.AwaitJoin),
+        new("finalize adoption", ProgressReason.Finalizing, AdoptionRules.Finalize),
+        new("expand volumes", ProgressReason.GrowingVolumes, VolumeRules.Grow),
+        new("report full store", ProgressReason.MakingRoom, AlarmRules.ReportFull),
+        new("wait for terminating pods", ProgressReason.Repairing, ReattachRules.AwaitTermination),
+        new("take upgrade snapshot", ProgressReason.TakingSnapshot, UpgradeRules.TakeSnapshot),
+        new("reject version", ProgressReason.Rolling, VersionRules.Refuse),
+        new("check member version", ProgressReason.Rolling, VersionRules.CompareToDesired),
+        new("check storage version", ProgressReason.Rolling, VersionRules.AwaitData),
+        new("check cluster version", ProgressReason.Rolling, VersionRules.CompareCluster),
+        new("defragment", ProgressReason.Defragmenting, MaintenanceRules.Defragment),
+        new("wait for expansion", ProgressReason.GrowingVolumes, VolumeRules.AwaitGrowth),
+        new("wait for cleanup", ProgressReason.Removing, RemovalRules.AwaitCleanup),
+        new("reject unneeded recovery", ProgressReason.AllAsWanted, RecoveryRules.RefuseUnneeded),
+        new("wait for ready pods", ProgressReason.Joining, JoiningRules.AwaitReadiness),
+        new("move member", ProgressReason.Repairing, PlacementRules.Move),
     ];
 
-    /// <summary>Returns the next action and the name of the rule that chose it.</summary>
-    public static (string Rule, ClusterAction Action) Explain(DesiredCluster wanted, ObservedCluster found)
+    /// <summary>Returns the next action and the rule that chose it.</summary>
+    public static (PlanRule Rule, ClusterAction Action) Explain(DesiredCluster wanted, ObservedCluster found)
     {
         var scene = new PlanContext(wanted, found);
-        foreach ((string name, Rule rule) in Order)
+        foreach (PlanRule rule in Order)
         {
-            if (rule(scene) is { } action)
-                return (name, action);
+            if (rule.Evaluate(scene) is { } action)
+                return (rule, action);
         }
 
-        return ("", new ClusterAction.Nothing(Summary(scene)));
+        return (Idle, Idle.Evaluate(scene)!);
     }
 
     private static string Summary(PlanContext scene)

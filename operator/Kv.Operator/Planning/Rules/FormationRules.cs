@@ -4,10 +4,10 @@ namespace Kv.Operator.Planning.Rules;
 /// members could split and could not be changed halfway.</summary>
 public static class FormationRules
 {
-    public static ClusterAction? TakeInHand(PlanContext scene) =>
+    public static ClusterAction? AddFinalizer(PlanContext scene) =>
         scene.Observed.HasFinalizer || !scene.Desired.NeedsFinalizer
             ? null
-            : new ClusterAction.TakeInHand("Adding the finalizer to the new cluster.");
+            : new ClusterAction.AddFinalizer("Adding the finalizer to the new cluster.");
 
     /// <summary>Another owner's objects are never taken over, overwritten or deleted.</summary>
     public static ClusterAction? RefuseForeignObjects(PlanContext scene)
@@ -38,7 +38,7 @@ public static class FormationRules
 
     /// <summary>Rebuilds the record from the volumes if the status was lost, for example after a restore of Kubernetes'
     /// own etcd.</summary>
-    public static ClusterAction? Recall(PlanContext scene)
+    public static ClusterAction? RebuildStatus(PlanContext scene)
     {
         if (ResumeRules.Resume(scene) is { } resuming)
             return resuming;
@@ -50,7 +50,7 @@ public static class FormationRules
         ];
         if (!scene.HasFormed && ours.FirstOrDefault(volume => volume.MarkedFor != 0) is { } marked)
         {
-            return new ClusterAction.LatchCluster(
+            return new ClusterAction.RecordClusterId(
                 marked.MarkedFor, $"Restored the cluster ID from the volume of {marked.Member}.");
         }
 
@@ -68,14 +68,14 @@ public static class FormationRules
 
     /// <summary>Records a member that the operator added but has no record of, because the request seemed to have
     /// failed. As a learner it would block other joins, so it must be promoted or removed.</summary>
-    private static ClusterAction.Recall? RecallFromMembers(PlanContext scene)
+    private static ClusterAction.RebuildStatus? RecallFromMembers(PlanContext scene)
     {
         MemberEntry? stray = (scene.Observed.Members ?? []).FirstOrDefault(entry =>
             scene.HasFormed && scene.Desired.SerialOf(entry.Member) >= 0 &&
             scene.Observed.Record.Find(entry.Member) is null);
         return stray is null
             ? null
-            : new ClusterAction.Recall(
+            : new ClusterAction.RebuildStatus(
                 stray.Member,
                 scene.Desired.SerialOf(stray.Member),
                 MemberPhase.Joining,
@@ -141,14 +141,14 @@ public static class FormationRules
     {
         bool isAlone = members.Count == 1 && members[0].Member == seed.Name;
         return isAlone
-            ? new ClusterAction.LatchCluster(seed.Answer!.ClusterId, $"{seed.Name} formed the cluster.")
+            ? new ClusterAction.RecordClusterId(seed.Answer!.ClusterId, $"{seed.Name} formed the cluster.")
             : new ClusterAction.Blocked(
                 Obstacle.UnexpectedMembers,
                 $"{seed.Name} should have formed a new cluster by itself, but reports an unexpected member list of " +
                 $"size {members.Count}. Check whether its volume holds another cluster's data.");
     }
 
-    private static ClusterAction? Recall(PlanContext scene, ObservedVolume volume)
+    private static ClusterAction? RebuildStatus(PlanContext scene, ObservedVolume volume)
     {
         int serial = scene.Desired.SerialOf(volume.Member);
         if (serial < 0)
@@ -161,7 +161,7 @@ public static class FormationRules
         }
 
         MemberPhase phase = volume.MarkedFor == 0 ? MemberPhase.Joining : MemberPhase.Ready;
-        return new ClusterAction.Recall(
+        return new ClusterAction.RebuildStatus(
             volume.Member, serial, phase, "It has a volume but was missing from the status.");
     }
 }

@@ -18,7 +18,7 @@ public static class LifecycleRules
         if (pods.Length > 0)
             return scene.Wait($"pod {pods[0].Member} to terminate");
 
-        return Volumes(scene) ?? new ClusterAction.LetGo("Cleanup is complete. Removing the finalizer.");
+        return Volumes(scene) ?? new ClusterAction.RemoveFinalizer("Cleanup is complete. Removing the finalizer.");
     }
 
     public static ClusterAction? Pause(PlanContext scene) =>

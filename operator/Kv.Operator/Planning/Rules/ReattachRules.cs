@@ -43,7 +43,7 @@ public static class ReattachRules
 
     /// <summary>Waits for a terminating pod to be replaced. It may serve until it exits, so the cluster would otherwise
     /// look fully reconciled.</summary>
-    public static ClusterAction? AwaitEnd(PlanContext scene) =>
+    public static ClusterAction? AwaitTermination(PlanContext scene) =>
         scene.Ready.FirstOrDefault(member => member.Pod is { IsTerminating: true }) is { } member
             ? scene.Wait($"pod {member.Name} to terminate and be recreated")
             : null;
