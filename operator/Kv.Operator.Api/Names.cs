@@ -24,6 +24,9 @@ public static class Names
     /// <summary>On volumes that were kept after their member was removed or their cluster was deleted.</summary>
     public const string Retained = "kvoperator.io/retained";
 
+    /// <summary>Velero sets it on the objects that it restores.</summary>
+    public const string VeleroRestore = "velero.io/restore-name";
+
     // Annotations.
     public const string ClusterUid = "kvoperator.io/cluster-uid";
     public const string TemplateHash = "kvoperator.io/template-hash";

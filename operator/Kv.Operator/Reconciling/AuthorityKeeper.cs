@@ -48,6 +48,11 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
         }
     }
 
+    /// <summary>Call this when a KvCluster takes over the CA of an earlier one. Its manifest usually lacks the last
+    /// rotation request, and that difference must not start a rotation.</summary>
+    public static void MarkRotationHandled(V1Secret secret, ClusterLayout layout) =>
+        secret.SetAnnotation(Names.RotateAuthority, layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "");
+
     private static bool SetOwners(V1Secret secret, ClusterLayout layout, V1PersistentVolumeClaim[] claims)
     {
         bool isOurs = secret.GetAnnotation(Names.ClusterUid) == layout.Uid;
@@ -57,10 +62,8 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
 
         secret.SetAnnotation(Names.ClusterUid, layout.Uid);
         secret.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference(), .. claims.Select(ReferenceTo)];
-
-        // The deleted KvCluster's rotation request is usually not in the manifest. Its absence is no new request.
         if (!isOurs)
-            secret.SetAnnotation(Names.RotateAuthority, layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "");
+            MarkRotationHandled(secret, layout);
         return true;
     }
 

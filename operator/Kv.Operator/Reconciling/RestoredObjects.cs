@@ -72,10 +72,8 @@ internal sealed class RestoredObjects(IKubernetesClient client)
         }
 
         Own(layout, entity);
-
-        // A manifest from Git usually lacks the last rotation request. Its absence is no new request.
-        if (entity is V1Secret && entity.Name() == layout.AuthoritySecret)
-            entity.SetAnnotation(Names.RotateAuthority, layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "");
+        if (entity is V1Secret secret && entity.Name() == layout.AuthoritySecret)
+            AuthorityKeeper.MarkRotationHandled(secret, layout);
         return true;
     }
 }

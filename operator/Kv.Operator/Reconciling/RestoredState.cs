@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
-using System.Text;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
@@ -13,8 +10,6 @@ internal static class RestoredState
 {
     /// <summary>Stands for the cluster ID of a claim that has none of the operator's annotations.</summary>
     private const ulong UnknownCluster = ulong.MaxValue;
-
-    private const string VeleroLabel = "velero.io/restore-name";
 
     public static ObservedPod Add(ObservedPod read, V1Pod pod, ClusterLayout layout) => read with
     {
@@ -36,7 +31,7 @@ internal static class RestoredState
 
         var here = ClaimHome.Of(layout, claim);
         var home = ClaimHome.Read(claim);
-        bool isFromVelero = claim.GetLabel(VeleroLabel) is not null;
+        bool isFromVelero = claim.GetLabel(Names.VeleroRestore) is not null;
         bool isAtHome = home?.HasSameStorage(here, mayReuseNames: isFromVelero) == true;
         if (!read.IsOurs && layout.Spec.Storage.ResumeFrom == StorageSpec.Copy && !isAtHome)
             return AsCopy(read) with { MarkedFor = UnknownCluster };
@@ -72,21 +67,8 @@ internal static class RestoredState
         pod.Status.InitContainerStatuses?.FirstOrDefault(status => status.Name == step)
             is not { State.Terminated.ExitCode: 0 };
 
-    /// <summary>A cluster ID is a hash of the first member's peer URL and of the UID of the KvCluster that formed it.
-    /// That proves the origin of a claim without the home annotation, if it still has that UID.</summary>
-    private static bool WasFormedHere(ObservedVolume read, V1PersistentVolumeClaim claim, ClusterLayout layout)
-    {
-        const int FirstSerialMax = 64;
-        string token = claim.GetAnnotation(Names.ClusterUid);
-        return Enumerable.Range(0, FirstSerialMax).Any(serial =>
-            ClusterIdOf(layout.PeerUrlOf($"{layout.Name}-{serial}"), token) == read.MarkedFor);
-    }
-
-    private static ulong ClusterIdOf(string peerUrl, string token)
-    {
-#pragma warning disable CA5350 // etcd derives its IDs with SHA-1
-        byte[] member = SHA1.HashData(Encoding.UTF8.GetBytes(peerUrl + token));
-        return BinaryPrimitives.ReadUInt64BigEndian(SHA1.HashData(member.AsSpan(0, sizeof(ulong))));
-#pragma warning restore CA5350
-    }
+    /// <summary>Proves the origin of a claim that lacks the home annotation, if it still has its cluster's UID.
+    /// </summary>
+    private static bool WasFormedHere(ObservedVolume read, V1PersistentVolumeClaim claim, ClusterLayout layout) =>
+        ClusterIds.WasFormedBy(read.MarkedFor, layout, claim.GetAnnotation(Names.ClusterUid));
 }

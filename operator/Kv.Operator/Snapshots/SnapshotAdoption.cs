@@ -12,7 +12,6 @@ namespace Kv.Operator.Snapshots;
 /// verifies it. They use only commands that every released kv-node has.</summary>
 internal sealed partial class SnapshotAdoption(IKubernetesClient client, SnapshotWriter writer, TimeProvider clock)
 {
-    private const string VeleroRestore = "velero.io/restore-name";
     private const string NoMember = "no member responded";
     private const string NoLabel = "has no owner label";
 
@@ -33,7 +32,7 @@ internal sealed partial class SnapshotAdoption(IKubernetesClient client, Snapsho
 
     /// <summary>Whether a KvSnapshot without a status shows that it existed before.</summary>
     public static bool LooksRestored(V1KvSnapshot snapshot, V1KvCluster? cluster) =>
-        snapshot.Status?.Phase is null && (snapshot.GetLabel(VeleroRestore) is not null ||
+        snapshot.Status?.Phase is null && (snapshot.GetLabel(Names.VeleroRestore) is not null ||
             (snapshot.GetAnnotation(Names.ClusterUid) is { } uid && uid != cluster?.Uid()));
 
     /// <summary>Whether the file at an unmarked KvSnapshot's location is its own. Scheduled names are never reused, and

@@ -1,8 +1,4 @@
-using System.Buffers.Binary;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
-using System.Security.Cryptography;
-using System.Text;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
@@ -13,8 +9,6 @@ namespace Kv.Operator.Snapshots;
 /// UID is only a hint, because backup tools change it.</summary>
 internal static class SnapshotLineage
 {
-    private const int SerialsMax = 1000;
-
     public static bool IsOf(V1KvSnapshot snapshot, ClusterLayout layout)
     {
         V1KvCluster cluster = layout.Cluster;
@@ -51,18 +45,8 @@ internal static class SnapshotLineage
             : "the KvSnapshot was restored, and is not known to be of a cluster that runs in this namespace";
     }
 
-    /// <summary>Whether the cluster was formed by the KvCluster with this UID. etcd derives a cluster's ID from the
-    /// first member's peer URL, which has the name and namespace, and from the token, which is the UID.</summary>
+    /// <summary>Whether the cluster was formed by the KvCluster with this UID.</summary>
     public static bool WasFormedBy(ClusterLayout layout, string uid) =>
-        layout.Cluster.Status is { ClusterId: { } id } status &&
-        Enumerable.Range(0, Math.Clamp(status.NextMember ?? 0, 0, SerialsMax) + 1)
-            .Any(serial => IdOf(layout.PeerUrlOf($"{layout.Name}-{serial}"), uid) == id);
-
-    [SuppressMessage("Security", "CA5350", Justification = "etcd derives its IDs with SHA-1.")]
-    private static string IdOf(string peerUrl, string token)
-    {
-        byte[] member = SHA1.HashData(Encoding.UTF8.GetBytes(peerUrl + token));
-        return BinaryPrimitives.ReadUInt64BigEndian(SHA1.HashData(member.AsSpan(0, sizeof(ulong))))
-            .ToString("x", CultureInfo.InvariantCulture);
-    }
+        ulong.TryParse(layout.Cluster.Status?.ClusterId, NumberStyles.HexNumber, null, out ulong id) &&
+        ClusterIds.WasFormedBy(id, layout, uid);
 }
