@@ -16,7 +16,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -33,7 +33,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
 automountServiceAccountToken: false
 ---
 apiVersion: apiextensions.k8s.io/v1
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
   name: kvclusters.kvoperator.io
 spec:
   group: kvoperator.io
@@ -1554,7 +1554,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
   name: kvsnapshots.kvoperator.io
 spec:
   group: kvoperator.io
@@ -1811,7 +1811,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -1827,7 +1827,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -1842,7 +1842,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
 rules:
   - apiGroups:
     - kvoperator.io
@@ -2019,7 +2019,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -2037,7 +2037,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -2057,7 +2057,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -2075,7 +2075,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
 spec:
   selector:
     app.kubernetes.io/name: "kv-operator"
@@ -2092,7 +2092,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "3.7.1"
+    app.kubernetes.io/version: "1.2.0"
 spec:
   replicas: 1
   revisionHistoryLimit: 3
@@ -2126,7 +2126,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: kv-operator
-          image: kvoperator/kv-operator:3.7.1
+          image: kvoperator/kv-operator:1.2.0
           imagePullPolicy: IfNotPresent
           args:
             - --health-address=0.0.0.0:8081
@@ -2135,7 +2135,7 @@ spec:
             - --leader-elect=true
             - --lease-namespace=kv-operator
             - --image-repository=kvoperator/kv-node
-            - --default-version=3.7.1
+            - --default-version=1.2.0
             - --member-address=0.0.0.0
             - --cluster-domain=cluster.local
             - --workers=8

@@ -1,8 +1,9 @@
 # The contents of a release. Sourced by build.sh and publish.sh.
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-version=$(sed -nE 's/.*<Version>([^<]+)<.*/\1/p' Directory.Build.props)
+version=$(sed -nE 's/.*<Release>([^<]+)<.*/\1/p' Directory.Build.props)
 images=("kv-node:$version" "kv-node:$version-etcd" "kv-operator:$version")
+etcd_version=3.7.1 # each image also gets this tag in place of the release
 architectures=(amd64 arm64)
 
 require() { # PROGRAM...

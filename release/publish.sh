@@ -20,6 +20,8 @@ mkdir -p "$out"
 for image in "${images[@]}"; do
     buildah manifest push --all --format v2s2 --digestfile "$scratch/digest" \
         "localhost/kv-release/$image" "docker://$registry/kvoperator/$image"
+    buildah manifest push --all --format v2s2 \
+        "localhost/kv-release/$image" "docker://$registry/kvoperator/${image/:$version/:$etcd_version}"
     reference=$registry/kvoperator/${image%:*}@$(< "$scratch/digest")
     cosign sign --recursive "${signing[@]}" "$reference"
     echo "$image $reference" >> "$out/digests.txt"

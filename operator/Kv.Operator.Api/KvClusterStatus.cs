@@ -38,8 +38,11 @@ public sealed class KvClusterStatus : ApiModel
         "from a snapshot or from copied volumes.")]
     public string? ClusterId { get; set; }
 
-    [Description("Version that the members run. If they run different versions, this is the lowest one.")]
+    [Description("etcd version that the members report. If they run different versions, this is the lowest one.")]
     public string? Version { get; set; }
+
+    [Description("Lowest kv-node release among the members. Absent if a member runs a release before 1.2.0.")]
+    public string? Release { get; set; }
 
     [Description("Lowest storage version that the members report. Empty if no member has reported one.")]
     public string? DataVersion { get; set; }
@@ -148,8 +151,11 @@ public sealed class KvMemberStatus : ApiModel
     [Description("True if the member is a voter and passes the operator's health check.")]
     public bool? Healthy { get; set; }
 
-    [Description("Version that the member last reported.")]
+    [Description("etcd version that the member last reported.")]
     public string? Version { get; set; }
+
+    [Description("kv-node release that the member last reported. Releases before 1.2.0 report none.")]
+    public string? Release { get; set; }
 
     [Description("Approximate size of the database file, in bytes. Updated when it changes by more than 10%.")]
     public long? DbSize { get; set; }
@@ -188,10 +194,10 @@ public sealed class KvMemberStatus : ApiModel
 
 public sealed class KvUpgradeStatus : ApiModel
 {
-    [Description("Lowest version that a member currently runs.")]
+    [Description("Release or version that the upgrade started from.")]
     public string? From { get; set; }
 
-    [Description("Target version.")]
+    [Description("Target release or version.")]
     public string? To { get; set; }
 }
 

@@ -16,6 +16,7 @@ namespace Kv.Operator.Api;
 [GenericAdditionalPrinterColumn(".status.phase", "Phase", "string")]
 [GenericAdditionalPrinterColumn(".metadata.creationTimestamp", "Age", "date")]
 [GenericAdditionalPrinterColumn(".status.observedAt", "Observed", "date")]
+[GenericAdditionalPrinterColumn(".status.release", "Release", "string", Priority = 1)]
 [GenericAdditionalPrinterColumn(".status.message", "Message", "string", Priority = 1)]
 [Description("A replicated, etcd-compatible key-value store.")]
 [ValidationRule(

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Kv.Operator.Api;
 using Kv.Operator.Hosting;
+using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
 using Kv.Telemetry;
 using Kv.Tools;
@@ -33,6 +34,9 @@ internal static class Program
                 return PrintRuns(fields, timeZone);
             case ["probe", string url]:
                 return await HealthProbe.RunAsync(url, Console.Out, Console.Error);
+            case ["--version" or "version"]:
+                Console.Out.WriteLine($"kv-operator release: {Releases.Current}");
+                return 0;
             case ["--help" or "-h" or "help", ..]:
                 Console.Out.Write(OperatorOptions.Help);
                 return 0;
@@ -109,8 +113,7 @@ internal static class Program
     private static TelemetrySettings ReadTelemetry(out IReadOnlyList<string> faults)
     {
         var found = new List<string>();
-        var identity = new TelemetryIdentity(
-            "kv-operator", typeof(Program).Assembly.GetName().Version?.ToString(3) ?? "", Environment.MachineName);
+        var identity = new TelemetryIdentity("kv-operator", Releases.Current, Environment.MachineName);
         var settings = new OtelVariables(Environment.GetEnvironmentVariable, found).Read(identity);
         faults = found;
         return settings;

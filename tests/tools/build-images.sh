@@ -9,7 +9,7 @@
 set -euo pipefail
 storage=${1:?usage: build-images.sh STORAGE [FOLDER]}
 folder=${2:-}
-cd "$(dirname "$0")/../.."
+source "$(dirname "$0")/../../release/common.sh" # changes to the root of the repository
 mkdir -p "$storage"
 bash tests/tools/make-base-images.sh "$storage"
 
@@ -34,6 +34,11 @@ mapfile -t commands < <(grep '^docker build ' README.md)
 variant=$(grep '^docker build ' docs/standalone.md)
 for command in "${commands[@]}" "$variant"; do
     eval "${command//REGISTRY/localhost}" < /dev/null
+    # As in a release, each image is tagged with both the release and the etcd version.
+    built=$(sed -E 's/.* -t REGISTRY([^ ]*) .*/localhost\1/' <<< "$command")
+    suffix=
+    [[ $built != *-etcd ]] || suffix=-etcd
+    buildah tag "$built" "${built%:*}:$version$suffix" "${built%:*}:$etcd_version$suffix"
 done
 
 if [ -n "$folder" ]; then

@@ -23,6 +23,8 @@ internal sealed class ClusterMetrics
         (_clusters, _snapshots) = (clusters, snapshots);
         Observe(meter, "kvcluster_info", "Always 1. The version label is the lowest version among the members.", each =>
             [One(each, 1, ("version", each.Status.Version ?? ""))]);
+        Observe(meter, "kvcluster_release_info", "Always 1. The label is the lowest release among the members.", each =>
+            each.Status.Release is { } release ? [One(each, 1, ("release", release))] : []);
         Observe(meter, "kvcluster_ready", "1 if the cluster's Ready condition is true, otherwise 0.", each =>
             [One(each, Is(each, "Ready") ? 1 : 0)]);
         Observe(meter, "kvcluster_condition", "1 if the condition is true, otherwise 0, by condition type.", each =>

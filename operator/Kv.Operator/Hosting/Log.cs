@@ -13,8 +13,9 @@ internal static partial class Log
     [LoggerMessage(3, LogLevel.Warning, "A request to cluster {Cluster} failed: {Message}")]
     public static partial void MemberRefused(ILogger logger, string cluster, string message);
 
-    [LoggerMessage(4, LogLevel.Information, "Started. Default node version: {Version}. Namespaces: {Namespaces}.")]
-    public static partial void Started(ILogger logger, string version, string namespaces);
+    [LoggerMessage(4, LogLevel.Information,
+        "Started. Default node version: {Version}. Namespaces: {Namespaces}. Operator release: {Release}.")]
+    public static partial void Started(ILogger logger, string version, string namespaces, string release);
 
     [LoggerMessage(6, LogLevel.Warning,
         "Dropped {Count} {What}: the telemetry collector is unreachable, rejects them or is too slow.")]

@@ -22,6 +22,7 @@ public sealed record OperatorOptions
           kv-operator crds [FOLDER]              Print the CRDs, or write them to FOLDER.
           kv-operator schedule CRON [TIME-ZONE]  Print the next three run times of a snapshot schedule.
           kv-operator probe URL                  Check a health endpoint; exit with 0 if it is healthy.
+          kv-operator --version                  Print the release number.
 
         Every flag takes a value. It can also be set by an environment variable, such as KV_OPERATOR_LOG_FORMAT.
 
@@ -100,7 +101,7 @@ public sealed record OperatorOptions
             (options, text) => options with { TrustSettling = TimeSpan.FromSeconds(Number(text, 1, 86_400)) }),
         ("image-repository", "Repository of the kv-node image, without a tag.",
             (options, text) => options with { Defaults = options.Defaults with { ImageRepository = text } }),
-        ("default-version", "kv-node version for new clusters that set neither spec.version nor spec.image.",
+        ("default-version", "kv-node release for new clusters that set neither spec.version nor spec.image.",
             (options, text) => options with { Defaults = options.Defaults with { DefaultVersion = text } }),
         ("cluster-domain", "DNS domain of the Kubernetes cluster (default: cluster.local).",
             (options, text) => options with { Defaults = options.Defaults with { ClusterDomain = text } }),

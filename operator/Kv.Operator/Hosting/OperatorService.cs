@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Client;
@@ -6,6 +7,7 @@ using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Metrics;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
+using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -32,6 +34,10 @@ internal sealed class OperatorService(
         AddClusters();
         AddSnapshots();
         _ = services.GetRequiredService<DeletionController>(); // It adds itself to the runtime.
+        services.GetRequiredService<RuntimeMetrics>().Meter.CreateObservableGauge(
+            "kv_operator_build_info",
+            () => new Measurement<double>(1, KeyValuePair.Create<string, object?>("release", Releases.Current)),
+            description: "Always 1. The release label is the operator's release.");
         _ = new ClusterMetrics(
             services.GetRequiredService<RuntimeMetrics>().Meter,
             runtime.GetInformer<V1KvCluster>(_followed).List,
@@ -47,7 +53,7 @@ internal sealed class OperatorService(
         await started.Task.WaitAsync(stoppingToken);
 
         string namespaces = _followed.Namespaces.Count == 0 ? "all" : string.Join(',', _followed.Namespaces);
-        Log.Started(logger, options.Value.Defaults.DefaultVersion, namespaces);
+        Log.Started(logger, options.Value.Defaults.DefaultVersion, namespaces, Releases.Current);
         using var electionClient = ActivatorUtilities.CreateInstance<KubernetesClient>(services);
 
         // The stopping token is cancelled only after the HTTP server has stopped, which a slow client can delay.

@@ -215,9 +215,11 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         CallInvoker invoker = channels.For(member);
         Task<IReadOnlyList<MemberListItem>?> list = ListAsync(invoker, options);
         Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, stop);
-        StatusResponse status =
-            await new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options);
-        return ReportOf(member, status, await version, await list);
+        using AsyncUnaryCall<StatusResponse> call =
+            new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options);
+        StatusResponse status = await call;
+        string release = (await call.ResponseHeadersAsync).GetValue("kv-release") ?? "";
+        return ReportOf(member, status, release, await version, await list);
     }
 
     /// <summary>Whether the TLS handshake failed, locally or through an alert from the server. With TLS 1.3 that alert
@@ -290,6 +292,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     private static MemberReport ReportOf(
         MemberEndpoint member,
         StatusResponse status,
+        string release,
         string clusterVersion,
         IReadOnlyList<MemberListItem>? members) => new(
         new ObservedMemberStatus(member.Member, status.Header.MemberId, status.Header.ClusterId)
@@ -306,6 +309,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             StoreInUseBytes = status.DbSizeInUse,
             IsMemoryFull = status.Errors.Any(error => error.Contains("memory is nearly", StringComparison.Ordinal)),
             Version = status.Version,
+            Release = release,
             ClusterVersion = clusterVersion,
             DataVersion = status.StorageVersion,
         },

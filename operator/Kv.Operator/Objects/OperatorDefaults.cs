@@ -1,4 +1,5 @@
 using Kv.Operator.Members;
+using Kv.Operator.Planning;
 
 namespace Kv.Operator.Objects;
 
@@ -8,8 +9,8 @@ public sealed record OperatorDefaults
     /// <summary>The kv-node image without a tag. The version is used as the tag.</summary>
     public string ImageRepository { get; init; } = "kvoperator/kv-node";
 
-    /// <summary>The version for clusters that do not specify one.</summary>
-    public string DefaultVersion { get; init; } = "3.7.1";
+    /// <summary>The release or etcd version for new clusters that do not specify one.</summary>
+    public string DefaultVersion { get; init; } = Releases.Current;
 
     /// <summary>The DNS suffix of Service names.</summary>
     public string ClusterDomain { get; init; } = "cluster.local";

@@ -38,7 +38,8 @@ internal sealed class ClusterPart(
         V1KvSnapshot? newest = snapshots.MaxBy(snapshot => snapshot.CreationTimestamp());
         bool isQuiet = state == ClusterState.Healthy && (newest is null || SnapshotReport.IsGood(newest));
         Markup open = isQuiet ? Markup.Empty : Markup.Of($" open data-attention");
-        string version = _status.Version is { } known ? $", version {known}" : "";
+        string version = (_status.Release is { } release ? $", release {release}" : "") +
+            (_status.Version is { } known ? $", version {known}" : "");
         return Markup.Of(
             $"""
             <details id="{Id}-body"{open}><summary id="{Id}-brief">{_status.ReadyReplicas ?? 0} of
@@ -107,7 +108,7 @@ internal sealed class ClusterPart(
         if (_status.Upgrade is not { } upgrade)
             return Markup.Empty;
         IList<KvMemberStatus> members = _status.Members ?? [];
-        int done = members.Count(member => member.Version == upgrade.To);
+        int done = members.Count(member => member.Version == upgrade.To || member.Release == upgrade.To);
         return Markup.Of(
             $"""
             <p>Upgrade from {upgrade.From} to {upgrade.To}:

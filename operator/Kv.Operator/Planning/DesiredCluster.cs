@@ -60,8 +60,8 @@ public sealed record DesiredCluster
 
     /// <summary>The user's request to recover from a loss of quorum, if any.</summary>
     public RecoveryRequest? Recovery { get; init; }
-    /// <summary>The version in the image's tag; null if the tag is not a version or version checks are disabled.
-    /// </summary>
+    /// <summary>The release or etcd version in the image's tag; null if the tag is neither, or if version checks are
+    /// disabled.</summary>
     public Version? Version { get; init; }
 
     /// <summary>Why the requested version is refused; null if it is allowed.</summary>

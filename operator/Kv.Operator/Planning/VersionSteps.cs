@@ -4,7 +4,7 @@ namespace Kv.Operator.Planning;
 
 /// <summary>The supported kv-node versions and upgrade paths. A newer minor version may write data that an older one
 /// cannot read. So upgrades go one minor version at a time, and a downgrade by one is allowed only while the older
-/// version supports the storage version.</summary>
+/// version supports the storage version. A release counts as its etcd version; see <see cref="Releases"/>.</summary>
 public static partial class VersionSteps
 {
     /// <summary>The storage version assumed if a member reports none, as with etcd 3.5.</summary>
@@ -53,13 +53,19 @@ public static partial class VersionSteps
     }
 
     /// <summary>Why a version change is refused; null if it is allowed.</summary>
-    /// <param name="from">The lowest member version; null if unknown.</param>
+    /// <param name="from">The lowest etcd version among the members; null if unknown.</param>
     /// <param name="image">The target image.</param>
     /// <param name="data">The storage version; null if not reported.</param>
     public static string? Refusal(Version? from, string image, Version? data)
     {
-        if (OfImage(image) is not { } to)
-            return $"The tag of the image {image} is not a version. Use a tag such as 3.7.1.";
+        if (OfImage(image) is not { } tag)
+            return $"The tag of the image {image} is not a version. Use a tag such as {Releases.Current}.";
+        if (Releases.EtcdVersionOf(tag) is not { } to)
+        {
+            string releases = string.Join(", ", Releases.Known.Select(each => each.Release));
+            return $"This operator does not support release {tag} (supported: {releases}). Upgrade the operator first.";
+        }
+
         if (!Known.Any(known => IsOf(to, known)))
         {
             string known = string.Join(", ", Known.Select(each => each.ToString(fieldCount: 2)));
@@ -80,7 +86,7 @@ public static partial class VersionSteps
     internal static bool IsLater(Version version, Version other) =>
         version.Major > other.Major || (version.Major == other.Major && version.Minor > other.Minor);
 
-    private static bool IsOf(Version version, Version minor) =>
+    internal static bool IsOf(Version version, Version minor) =>
         version.Major == minor.Major && version.Minor == minor.Minor;
 
     [GeneratedRegex(@"^v?([0-9]{1,5}\.[0-9]{1,5}\.[0-9]{1,5})([-+][0-9A-Za-z.+_-]*)?$", RegexOptions.CultureInvariant)]

@@ -34,8 +34,9 @@ public static class StatusReport
         status.Selector = string.Join(',', layout.Selector().Select(label => $"{label.Key}={label.Value}"));
         status.Image = layout.Images.Settle(scene);
         status.Version = OldestOf(status.Members.Select(line => line.Version)) ?? status.Version;
+        status.Release = ReleaseOf(status.Members);
         status.DataVersion = OldestOf(scene.Members.Select(member => member.Answer?.DataVersion)) ?? status.DataVersion;
-        status.Upgrade = UpgradeOf(layout, scene, status.Version);
+        status.Upgrade = ReleaseUpgradeOf(layout, status.Image) ?? UpgradeOf(layout, scene, status.Version);
         status.DefaultQuota = step.Desired.Problem is null
             ? QuotaOf(layout, seen, status.DefaultQuota)
             : status.DefaultQuota;
@@ -75,6 +76,7 @@ public static class StatusReport
         if (member.Answer is not { } answer)
             return;
         line.Version = answer.Version;
+        line.Release = answer.Release.Length > 0 ? answer.Release : null;
         line.DbSize = Roughly(line.DbSize, answer.StoreBytes);
         line.DbSizeInUse = Roughly(line.DbSizeInUse, answer.StoreInUseBytes);
     }
@@ -92,11 +94,26 @@ public static class StatusReport
         versions.Where(version => !string.IsNullOrEmpty(version))
             .MinBy(version => Version.TryParse(version!.Split('-')[0], out Version? parsed) ? parsed : new Version());
 
+    /// <summary>The lowest release; null if a member has responded without one.</summary>
+    private static string? ReleaseOf(IList<KvMemberStatus> members) =>
+        members.Any(line => line is { Version.Length: > 0, Release: null })
+            ? null
+            : OldestOf(members.Select(line => line.Release));
+
+    /// <summary>Two releases can report the same etcd version, so an upgrade to or from a release is named by its image
+    /// tags.</summary>
+    private static KvUpgradeStatus? ReleaseUpgradeOf(ClusterLayout layout, string? settledImage) =>
+        layout.Images.Upgrade is { } upgrade && upgrade.From == settledImage &&
+        (Releases.OfImage(upgrade.From) ?? Releases.OfImage(layout.Images.Named ?? "")) is not null
+            ? new KvUpgradeStatus { From = VersionSteps.NameOf(upgrade.From), To = upgrade.To }
+            : null;
+
     private static KvUpgradeStatus? UpgradeOf(ClusterLayout layout, PlanContext scene, string? from)
     {
         if (layout.Images.AwaitsSnapshot)
             return new KvUpgradeStatus { From = from, To = layout.Images.Upgrade!.To };
-        bool isUnderWay = scene.Desired.Version is { } to && VersionSteps.Parse(from) is { } oldest && oldest != to &&
+        bool isUnderWay = scene.Desired.Version is { } to && !Releases.IsRelease(to) &&
+            VersionSteps.Parse(from) is { } oldest && oldest != to &&
             scene.Members.Any(member => member.IsOutdated || member.Answer is null);
         return isUnderWay ? new KvUpgradeStatus { From = from, To = scene.Desired.Version!.ToString() } : null;
     }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Kv.Operator.Planning;
 using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Json;
 using Kv.Testing;
@@ -82,7 +83,7 @@ public sealed class BuiltImages : IAsyncLifetime
         _own.Dispose();
     }
 
-    private static string ImageOf(string name) => $"{Registry}/kvoperator/kv-{name}:3.7.1";
+    private static string ImageOf(string name) => $"{Registry}/kvoperator/kv-{name}:{Releases.Current}";
 
     private ProcessStartInfo Buildah(params string[] words) => new(
         "buildah", ["--root", Path.Combine(Storage, "root"), "--runroot", Path.Combine(Storage, "run"), .. words]);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Operator.Planning;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.Client;
@@ -111,7 +112,7 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
         .Replace("--namespace data", $"--namespace {space}", StringComparison.Ordinal)
         .Replace("NAMESPACE", space, StringComparison.Ordinal)
         .Replace("MEMBER", "demo-0", StringComparison.Ordinal)
-        .Replace("VERSION", "3.7.1", StringComparison.Ordinal)
+        .Replace("VERSION", Releases.Current, StringComparison.Ordinal)
         .Replace("NAME", "demo", StringComparison.Ordinal);
 
     private async Task<string> ConfigureAsync(string space)

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Kv.Operator.Planning;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Sandbox.ApiServer.Storage;
@@ -236,7 +237,7 @@ public sealed class FollowTests : IAsyncLifetime
         .Replace("deploy/kv-operator -n NAMESPACE", "deploy/kv-operator -n kv-operator", StringComparison.Ordinal)
         .Replace("NAMESPACE", "default", StringComparison.Ordinal)
         .Replace("MEMBER", "demo-0", StringComparison.Ordinal)
-        .Replace("VERSION", "3.7.1", StringComparison.Ordinal)
+        .Replace("VERSION", Releases.Current, StringComparison.Ordinal)
         .Replace("=ONE", "=$ETCDCTL_ENDPOINTS", StringComparison.Ordinal)
         .Replace("NAME", "demo", StringComparison.Ordinal);
 

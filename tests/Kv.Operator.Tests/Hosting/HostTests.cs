@@ -3,7 +3,9 @@ using System.Globalization;
 using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Kv.Operator.Planning;
 using Kv.Operator.Tests.Kubernetes;
+using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Testing;
@@ -21,7 +23,8 @@ public sealed partial class HostTests : IAsyncLifetime
     private const string ClusterList = """
         {"metadata":{"resourceVersion":"1"},"items":[{
           "metadata":{"name":"demo","namespace":"n","uid":"u","resourceVersion":"1"},"spec":{"paused":true},
-          "status":{"certificatesExpireAt":"2030-01-01T00:00:00Z","snapshots":{"lastSuccess":"2026-01-01T00:00:00Z"},
+          "status":{"release":"1.2.0",
+            "certificatesExpireAt":"2030-01-01T00:00:00Z","snapshots":{"lastSuccess":"2026-01-01T00:00:00Z"},
             "conditions":[{"type":"Degraded","status":"True","reason":"A"},
               {"type":"Available","status":"False","reason":"B"},
               {"type":"FaultTolerant","status":"False","reason":"D"},
@@ -84,6 +87,11 @@ public sealed partial class HostTests : IAsyncLifetime
         Assert.True(_process.ExitCode == 0, await _output);
         Assert.Contains(_server.Requests, each => each.Body.Contains("Identity\":\"\"", StringComparison.Ordinal));
     }
+
+    [Fact]
+    public async Task It_prints_its_release() => Assert.Equal(
+        $"kv-operator release: {Releases.Current}",
+        (await Tool.RunAsync(new ProcessStartInfo(OperatorRun.Program, ["--version"]), Patience)).Trim());
 
     [Fact]
     public async Task After_its_start_it_uses_less_than_110_MB()

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using Kv.Operator.Planning;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
 using Kv.Testing;
@@ -181,7 +182,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         }
     }
 
-    private Task RollAsync() => ChangeAsync("demo", """{ "image": "nowhere/kv-node:3.7.1" }""");
+    private Task RollAsync() => ChangeAsync("demo", $$"""{ "image": "nowhere/kv-node:{{Releases.Current}}" }""");
 
     private async Task HealAsync()
     {

@@ -14,6 +14,9 @@ namespace Kv.Operator.Tests.Objects;
 /// members of every cluster with such a spec.</summary>
 public sealed class GoldenTests
 {
+    // The image is part of the template hash, which must not change with the release number.
+    private static readonly OperatorDefaults Defaults = new() { DefaultVersion = "3.7.1" };
+
     private const string Rewrite = "KV_REWRITE";
 
     public static TheoryData<string> Specs =>
@@ -64,7 +67,7 @@ public sealed class GoldenTests
     {
         V1KvCluster copy = KubernetesJson.Clone(Layout(name).Cluster);
 
-        Assert.Equal(hash, MemberPod.HashOf(new ClusterLayout(copy, new OperatorDefaults())));
+        Assert.Equal(hash, MemberPod.HashOf(new ClusterLayout(copy, Defaults)));
     }
 
     [Fact]
@@ -81,18 +84,18 @@ public sealed class GoldenTests
             pod => Assert.Equal(hash, pod.GetAnnotation(Names.TemplateHash)));
         V1KvCluster changed = KubernetesJson.Clone(layout.Cluster);
         changed.Spec.Replicas = 5;
-        Assert.Equal(hash, MemberPod.HashOf(new ClusterLayout(changed, new OperatorDefaults())));
+        Assert.Equal(hash, MemberPod.HashOf(new ClusterLayout(changed, Defaults)));
         changed.Spec.Options = new NodeOptions { MaxTxnOps = 5 };
-        Assert.NotEqual(hash, MemberPod.HashOf(new ClusterLayout(changed, new OperatorDefaults())));
+        Assert.NotEqual(hash, MemberPod.HashOf(new ClusterLayout(changed, Defaults)));
     }
 
     [Fact]
     public void Member_telemetry_identifies_the_cluster_and_user_variables_override_it()
     {
         V1KvCluster cluster = KubernetesJson.Clone(Layout("small").Cluster);
-        string silent = MemberPod.HashOf(new ClusterLayout(cluster, new OperatorDefaults()));
+        string silent = MemberPod.HashOf(new ClusterLayout(cluster, Defaults));
         cluster.Spec.Env = [new EnvVariable { Name = "OTEL_RESOURCE_ATTRIBUTES", Value = "service.name=mine,zone=a" }];
-        var layout = new ClusterLayout(cluster, new OperatorDefaults());
+        var layout = new ClusterLayout(cluster, Defaults);
         IList<V1EnvVar> given =
             MemberPod.Build(layout, "demo-7", PodStart.Resume, "", isServing: true).Spec.Containers![0].Env!;
 
@@ -104,7 +107,7 @@ public sealed class GoldenTests
         Assert.Contains(given.TakeWhile(each => each.Value != attributes), each => each.Name == "NODE_NAME");
 
         cluster.Spec.Env = [];
-        Assert.Equal(silent, MemberPod.HashOf(new ClusterLayout(cluster, new OperatorDefaults())));
+        Assert.Equal(silent, MemberPod.HashOf(new ClusterLayout(cluster, Defaults)));
     }
 
     [Fact]
@@ -113,7 +116,7 @@ public sealed class GoldenTests
         V1KvCluster cluster = KubernetesJson.Clone(Layout("small").Cluster);
         cluster.Status.Image = "kvoperator/kv-node:3.7.1";
 
-        string before = MemberPod.HashOf(new ClusterLayout(cluster, new OperatorDefaults()));
+        string before = MemberPod.HashOf(new ClusterLayout(cluster, Defaults));
         string after = MemberPod.HashOf(new ClusterLayout(cluster, new OperatorDefaults { DefaultVersion = "9.9.9" }));
 
         Assert.Equal(before, after);
@@ -130,7 +133,7 @@ public sealed class GoldenTests
 
     internal static ClusterLayout Layout(string name) => new(
         KubernetesYaml.Deserialize<V1KvCluster>(File.ReadAllText(Path.Combine(Folder(), name + ".spec.yaml"))),
-        new OperatorDefaults());
+        Defaults);
 
     private static IEnumerable<k8s.IKubernetesObject<V1ObjectMeta>> ObjectsOf(ClusterLayout layout)
     {

@@ -77,7 +77,7 @@ public sealed class LifecycleTests : IDisposable
                 _world.Change(cluster => cluster.Spec.Storage.Size = $"{2 + change}Gi");
                 break;
             case 3:
-                _world.Change(cluster => cluster.Spec.Image = $"good:3.7.{2 + change}"); // 3.7.1 is no upgrade
+                _world.Change(cluster => cluster.Spec.Image = $"good:3.7.{2 + change}");
                 break;
             case 4:
                 Install();

@@ -365,14 +365,20 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
             StoreBytes = StoreBytes.GetValueOrDefault(member, RoomyBytes),
             StoreInUseBytes = FullStores.Contains(member) ? StoreBytes.GetValueOrDefault(member) : RoomyBytes,
             Version = isEtcd ? EtcdVersion : VersionOf(member),
+            Release = isEtcd ? "" : ReleaseOf(member),
         };
         return new MemberReport(answer, serves ? [.. _members] : null, Alarms.Count > 0);
     }
 
     /// <summary>The version in the pod's image tag, unless overridden.</summary>
-    private string VersionOf(string member) => VersionInImages ?? api.All<V1Pod>()
-        .Where(pod => pod.Name() == member).Select(pod => VersionSteps.OfImage(pod.Spec.Containers![0].Image!))
-        .FirstOrDefault()?.ToString() ?? "";
+    private string VersionOf(string member) => VersionInImages ??
+        (ReleaseOf(member).Length > 0 ? "3.7.1" : VersionSteps.OfImage(ImageOf(member))?.ToString() ?? "");
+
+    /// <summary>Images that are tagged with an etcd version stand for releases that report no number.</summary>
+    private string ReleaseOf(string member) => Releases.OfImage(ImageOf(member))?.ToString() ?? "";
+
+    private string ImageOf(string member) =>
+        api.All<V1Pod>().FirstOrDefault(pod => pod.Name() == member)?.Spec.Containers![0].Image ?? "";
 
     private Task Change(string what, Action change)
     {

@@ -10,7 +10,8 @@ using static System.StringComparison;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>The operator takes over clusters whose peer ports accept the certificates of clients.</summary>
+/// <summary>The operator takes over the clusters of an earlier one. It restarts members only if their peer ports accept
+/// the certificates of clients.</summary>
 [Collection(ScenarioCollection.Name)]
 [Kubernetes(KubernetesAttribute.Real)]
 public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHelper output) : IAsyncDisposable
@@ -46,11 +47,16 @@ public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHe
         await site.Operator.KillAsync();
         if (Earlier is null)
             await Task.WhenAll(_clusters.Select(RecreatePodsAsEarlierAsync));
-        foreach (ScenarioCluster cluster in _clusters[..Issuers.Length])
-            Assert.True(await PeerPort.AnswersAsync(cluster.Serving()[0]));
+
+        // Only release 1.0.0 leaves the peer ports open.
+        bool areOpen = await PeerPort.AnswersAsync(_clusters[0].Serving()[0]);
+        Assert.True(areOpen || Earlier is not null);
+        foreach (ScenarioCluster cluster in _clusters[1..Issuers.Length])
+            Assert.Equal(areOpen, await PeerPort.AnswersAsync(cluster.Serving()[0]));
         ScenarioLoad[] loads = await Task.WhenAll(_clusters.Select(each => ScenarioLoad.StartAsync(each, seed)));
 
-        var upgrades = Task.WhenAll(_clusters.Zip(loads, MustKeepServingAsync));
+        var upgrades = Task.WhenAll(
+            _clusters.Zip(loads, (cluster, load) => MustKeepServingAsync(cluster, load, areOpen)));
         site.Operator.Start();
         await upgrades;
 
@@ -129,17 +135,19 @@ public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHe
         await cluster.UntilPodsAsync("serve", found => found.Count(ScenarioCluster.IsServing) == pods.Length);
     }
 
-    private async Task MustKeepServingAsync(ScenarioCluster cluster, ScenarioLoad started)
+    private async Task MustKeepServingAsync(ScenarioCluster cluster, ScenarioLoad started, bool arePeerPortsOpen)
     {
         await using ScenarioLoad load = started;
         long start = Stopwatch.GetTimestamp();
         string[] before = [.. cluster.Pods.Select(pod => pod.Uid())];
-        int kept = (await cluster.GetAsync()).Spec.Tls?.Peer is null ? before.Length : 0;
+        int kept = arePeerPortsOpen && (await cluster.GetAsync()).Spec.Tls?.Peer is not null ? 0 : before.Length;
 
+        await ReleaseUpgradeScenarios.UntilReconciledAgainAsync(cluster);
         await cluster.UntilAsync($"be ready and keep {kept} of its pods", found =>
             ScenarioCluster.IsReady(found) && found.Status.Conditions!.Any(each => each.Type == "Open") &&
             cluster.Pods.Count(pod => before.Contains(pod.Uid())) == kept);
         await load.MoreAsync(50, ScenarioCluster.Patience);
+        Assert.Equal(kept, cluster.Pods.Count(pod => before.Contains(pod.Uid())));
 
         TimeSpan pause = load.LongestPauseSince(start);
         output.WriteLine($"longest pause {pause.TotalMilliseconds:f0} ms in {await load.MustHoldAsync()}");

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
 using Kv.Testing;
 
@@ -25,7 +26,7 @@ public sealed class UpgradeScenarios(ScenarioFixture site, ITestOutputHelper out
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, NoOtherBuilds);
         ScenarioCluster cluster = await site.SharedClusterAsync();
-        string before = (await cluster.GetAsync()).Status.Version!;
+        string before = VersionSteps.NameOf((await cluster.GetAsync()).Status.Image!);
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed, putsPerSecond: 500);
         long start = Stopwatch.GetTimestamp();
 
@@ -56,7 +57,7 @@ public sealed class UpgradeScenarios(ScenarioFixture site, ITestOutputHelper out
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, NoOtherBuilds);
         ScenarioCluster cluster = await site.SharedClusterAsync();
-        string version = (await cluster.GetAsync()).Status.Version!;
+        string version = VersionSteps.NameOf((await cluster.GetAsync()).Status.Image!);
         HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
 

@@ -54,7 +54,8 @@ public static class AdoptionRules
     /// <summary>Records the etcd cluster's ID instead of bootstrapping a new cluster.</summary>
     internal static ClusterAction Begin(PlanContext scene) =>
         (ClusterAction?)TroubleOf(scene) ?? (scene.Observed.Source is { ClusterId: not 0 } source
-            ? new ClusterAction.RecordClusterId(source.ClusterId, "The etcd cluster is reachable. Starting to adopt it.")
+            ? new ClusterAction.RecordClusterId(
+                source.ClusterId, "The etcd cluster is reachable. Starting to adopt it.")
             : scene.Wait("the etcd cluster to respond"));
 
     /// <summary>Whether all of the operator's members are voters.</summary>

@@ -55,7 +55,7 @@ public static class FormationRules
         }
 
         if (ours.FirstOrDefault(volume => scene.Observed.Record.Find(volume.Member) is null) is { } unknown)
-            return Recall(scene, unknown);
+            return RebuildStatus(scene, unknown);
 
         ObservedPod? stray = scene.Observed.Pods.FirstOrDefault(pod =>
             pod is { IsTerminating: false, IsBeingRestored: false } and ({ IsOurs: true } or { IsLeftOver: true }) &&

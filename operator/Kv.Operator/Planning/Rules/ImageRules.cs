@@ -33,13 +33,13 @@ public sealed record ImageRules(string? Named, string? Settled, string Default)
     /// <summary>A Job must not fail because of an untested new image.</summary>
     public string ForJobs => Settled ?? Requested;
 
-    /// <summary>The version that the members must report; null if it is not checked.</summary>
+    /// <summary>The release or etcd version that the members must report; null if it is not checked.</summary>
     public Version? ExpectedVersion => AllowsAnyVersion ? null : VersionSteps.OfImage(ForMembers);
 
     /// <summary>Why the requested image change is refused; null if it is not.</summary>
     public string? Refusal => IsChange && !AllowsAnyVersion
         ? VersionSteps.Refusal(
-            VersionSteps.Parse(MemberVersion) ?? VersionSteps.OfImage(Settled!),
+            VersionSteps.Parse(MemberVersion) ?? Releases.EtcdVersionOf(VersionSteps.OfImage(Settled!)),
             Requested,
             VersionSteps.Parse(DataVersion))
         : null;

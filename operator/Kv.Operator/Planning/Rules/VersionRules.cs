@@ -16,15 +16,18 @@ public static class VersionRules
         if (scene.Desired.Version is not { } wanted)
             return null;
 
+        bool isRelease = Releases.IsRelease(wanted);
+        string? Reported(MemberContext member) => isRelease ? member.Answer?.Release : member.Answer?.Version;
         MemberContext? other = scene.Ready.FirstOrDefault(member =>
-            member is { IsHealthy: true, IsOutdated: false, Answer.Version: { Length: > 0 } version } &&
-            VersionSteps.Parse(version) != wanted);
+            member is { IsHealthy: true, IsOutdated: false } && Reported(member) is { Length: > 0 } reported &&
+            VersionSteps.Parse(reported) != wanted);
+        string kind = isRelease ? "release" : "version";
         return other is null
             ? null
             : new ClusterAction.Blocked(
                 Obstacle.UnexpectedVersion,
-                $"The image of {other.Name} is tagged {wanted}, but the member reports version " +
-                $"{other.Answer!.Version}. Use an image whose tag matches its version.");
+                $"The image of {other.Name} is tagged {wanted}, but the member reports {kind} " +
+                $"{Reported(other)}. Use an image whose tag matches its {kind}.");
     }
 
     /// <summary>An upgrade is complete when all members report the same storage version.</summary>
