@@ -37,6 +37,10 @@ spec:
     - jsonPath: ".status.observedAt"
       name: Observed
       type: date
+    - jsonPath: ".status.release"
+      name: Release
+      priority: 1
+      type: string
     - jsonPath: ".status.message"
       name: Message
       priority: 1
@@ -1108,7 +1112,7 @@ spec:
                     type: boolean
                     default: true
               version:
-                description: "Version of kv-node to run, used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
+                description: "Release of kv-node to run, such as 1.2.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
                 type: string
                 minLength: 1
                 maxLength: 64
@@ -1297,6 +1301,9 @@ spec:
                     reason:
                       description: Why the member entered its current phase.
                       type: string
+                    release:
+                      description: kv-node release that the member last reported. Releases before 1.2.0 report none.
+                      type: string
                     restartedAt:
                       description: Time when the operator last restarted the member.
                       type: string
@@ -1323,7 +1330,7 @@ spec:
                       type: string
                       format: date-time
                     version:
-                      description: Version that the member last reported.
+                      description: etcd version that the member last reported.
                       type: string
                     zone:
                       description: "Zone that the member's pod runs in, if known."
@@ -1412,6 +1419,9 @@ spec:
                   survivor:
                     description: Name of the surviving member that the cluster is rebuilt from.
                     type: string
+              release:
+                description: Lowest kv-node release among the members. Absent if a member runs a release before 1.2.0.
+                type: string
               replacingSince:
                 description: Time when the operator began to replace a failed member. Unset once the replacement votes.
                 type: string
@@ -1455,10 +1465,10 @@ spec:
                 type: object
                 properties:
                   from:
-                    description: Lowest version that a member currently runs.
+                    description: Release or version that the upgrade started from.
                     type: string
                   to:
-                    description: Target version.
+                    description: Target release or version.
                     type: string
               upgradeSnapshot:
                 description: The pre-upgrade snapshot for the upgrade in progress.
@@ -1482,7 +1492,7 @@ spec:
                     description: "State of the pre-upgrade snapshot: Taking, Verified or Skipped."
                     type: string
               version:
-                description: Version that the members run. If they run different versions, this is the lowest one.
+                description: etcd version that the members report. If they run different versions, this is the lowest one.
                 type: string
         x-kubernetes-validations:
         - message: metadata.name must be at most 40 characters long, because pod and host names are derived from it
