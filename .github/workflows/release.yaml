@@ -24,7 +24,7 @@ jobs:
       - uses: sigstore/cosign-installer@v4.0.0
       - uses: anchore/sbom-action/download-syft@v0
       - name: Check that the tag is the source's version
-        run: grep -F "<Version>${GITHUB_REF_NAME#v}</Version>" Directory.Build.props
+        run: grep -F "<Release>${GITHUB_REF_NAME#v}</Release>" Directory.Build.props
       - name: Build the images
         run: release/build.sh
       - name: Log in to the registry

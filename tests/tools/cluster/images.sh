@@ -21,6 +21,12 @@ export_images() {
         buildah --root "$KV_IMAGE_STORAGE/root" --runroot "$KV_IMAGE_STORAGE/run" \
             push --quiet --disable-compression "$image" "oci:$layout:$image"
     done
+    # The etcd version is the other tag of this build, or the tag of an earlier release; see OtherBuilds.cs.
+    local earlier=${KV_EARLIER_IMAGE_STORAGE:-$KV_IMAGE_STORAGE}
+    for image in "$node_image:3.7.1" "$node_image:3.7.1-etcd"; do
+        buildah --root "$earlier/root" --runroot "$earlier/run" \
+            push --quiet --disable-compression "$image" "oci:$layout:$image"
+    done
     # The images of build-images.sh are based on Debian, so they have a shell and sleep.
     derive_image localhost/pause:1 '.Entrypoint = ["sleep", "infinity"] | del(.Volumes)'
     # The versions that the upgrade scenarios use; see OtherBuilds.cs.
@@ -50,7 +56,7 @@ add_blob() { # stores its input and prints the descriptor
 }
 
 unpack_images() {
-    local containerd
+    local containerd node
     daemon images containerd --config "$tools/cluster/config/containerd-import.toml" --root "$dir/images"
     containerd=$!
     wait_for containerd ctr version
@@ -58,7 +64,9 @@ unpack_images() {
     kill "$containerd"
     wait "$containerd" || true
     rm -r "$layout"
-    ln -s "$dir"/images/*.overlayfs/snapshots/*/fs/app/kv-node "$dir/bin/kv-node"
+    for node in "$dir"/images/*.overlayfs/snapshots/*/fs/app/kv-node; do # one may be an earlier release
+        [[ $("$node" --version) != *"kv-node release:"* ]] || ln -sf "$node" "$dir/bin/kv-node"
+    done
 }
 
 copy_images() { # CONTAINERD-ROOT
