@@ -23,6 +23,10 @@ public sealed class EntryApplier(
     private readonly ConfApplier _confApplier = new(store, conf, inbox);
     private ulong _alreadyApplied = store.Backend.ConsistentIndex;
 
+    // The index of the last entry or snapshot from Raft. It is below the store's index if an installed database file is
+    // ahead of its snapshot.
+    private ulong _lastIndex = store.Backend.ConsistentIndex;
+
     public ForwardedRequests Forwarded => _forwarded;
 
     public void Apply(RaftBatch turn) => lane.Post(() =>
@@ -54,6 +58,7 @@ public sealed class EntryApplier(
         observer?.OnInstalling(isUnderWay: true);
         snapshots.Install(snapshot, store);
         _alreadyApplied = store.Backend.ConsistentIndex;
+        _lastIndex = snapshot.Id.Index;
         _confApplier.Restore(snapshot.Conf);
         checkpoints.StartFrom(snapshot.Id.Index);
         observer?.OnInstalling(isUnderWay: false);
@@ -78,6 +83,10 @@ public sealed class EntryApplier(
 
     private void ApplyEntry(in Entry entry, Completions answered)
     {
+        // A skipped or repeated entry would silently make this member differ from the others.
+        Invariant.Require(entry.Index == _lastIndex + 1);
+        _lastIndex = entry.Index;
+
         bool isNew = entry.Index > _alreadyApplied;
         if (entry.Type != EntryType.Normal)
         {

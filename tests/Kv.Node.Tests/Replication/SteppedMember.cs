@@ -46,7 +46,7 @@ internal sealed class SteppedMember : IDisposable
         var checkpoints = new Checkpoints(snapshots, Store, log, Inbox, kept);
         checkpoints.StartFrom(opened.Contents.From.Index);
         var applier = new Applier(Store, opened.Contents.Metadata.ClusterId, Id.Value);
-        var store = new EntryApplier(lane, Inbox, Store, applier, opened.State.Conf, checkpoints, snapshots);
+        StateMachine = new EntryApplier(lane, Inbox, Store, applier, opened.State.Conf, checkpoints, snapshots);
         _raft = new RaftNode(
             new RaftOptions { Id = Id, Random = new Random(unchecked((int)Id.Value + setup.Life)) }, opened.State);
         var options = new ReplicaOptions(
@@ -57,7 +57,7 @@ internal sealed class SteppedMember : IDisposable
             LogBytesMax = setup.FullLogBytes,
         };
         _ids = new RequestIds(Id.Value, DateTimeOffset.UnixEpoch.AddDays(setup.Life));
-        _replica = new Replica(_raft, setup.Network, log, store, _ids, options)
+        _replica = new Replica(_raft, setup.Network, log, StateMachine, _ids, options)
         {
             Removed = () => RemovedCount++,
             Contradicted = found => Assert.Fail($"{Id} found a {found}"),
@@ -72,6 +72,8 @@ internal sealed class SteppedMember : IDisposable
     public Inbox Inbox { get; } = new(requestsMax: 1000);
 
     public StoreParts Store { get; }
+
+    public EntryApplier StateMachine { get; }
 
     public NoTokens Tokens { get; } = new();
 
