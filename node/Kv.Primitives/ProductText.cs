@@ -6,9 +6,9 @@ namespace Kv.Primitives;
 /// <summary>The program's version and usage texts.</summary>
 public static class ProductText
 {
-    /// <summary>This server's version. It equals the etcd version whose API, file formats and peer protocol it
-    /// implements.</summary>
-    public static string ServerVersion { get; } = typeof(ProductText).Assembly.GetName().Version!.ToString(3);
+    /// <summary>The etcd version whose API, file formats and peer protocol this server implements. It is independent of
+    /// <see cref="NodeVersions.Release"/>.</summary>
+    public static string ServerVersion => "3.7.1";
 
     /// <summary>The usage text, with the name under which the program was invoked.</summary>
     public static string Usage(string program) => $"""
@@ -47,8 +47,8 @@ public static class ProductText
         var other => other.ToString().ToLowerInvariant(),
     };
 
-    /// <summary>The four lines of <c>--version</c>; etcd's tools read the first.</summary>
+    /// <summary>The output of <c>--version</c>: etcd's four lines, then the release. Tools read the first.</summary>
     public static string Version() =>
         $"etcd Version: {ServerVersion}\nGit SHA: {Revision}\nGo Version: none ({Runtime})\n" +
-        $"Go OS/Arch: {Platform}/{Architecture}\n";
+        $"Go OS/Arch: {Platform}/{Architecture}\nkv-node release: {NodeVersions.Release}\n";
 }

@@ -4,6 +4,7 @@ using Kv.Ctl.Formats;
 using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
+using Kv.Primitives;
 using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Ctl.Connections;
@@ -30,7 +31,7 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
     // Null until the first login, and empty if no token is needed.
     private string? _token = settings.Login is null ? settings.Token : null;
 
-    public static Version Version { get; } = typeof(ClusterClient).Assembly.GetName().Version!;
+    public static Version Version { get; } = Version.Parse(ProductText.ServerVersion);
 
     public TimeSpan CommandTimeout => settings.Flags.Duration(GlobalFlags.CommandTimeout);
 

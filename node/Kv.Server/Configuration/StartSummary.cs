@@ -4,7 +4,7 @@ using Field = System.Collections.Generic.KeyValuePair<string, object?>;
 namespace Kv.Server.Configuration;
 
 /// <summary>The fields of the log line "starting an etcd server". Support tools read them, so names and types are
-/// those of etcd 3.5 to 3.7.</summary>
+/// those of etcd 3.5 to 3.7. kv-node adds <c>release</c> and <c>runtime</c>.</summary>
 internal sealed class StartSummary(Settings settings, NodeConfiguration configuration, bool hasData)
 {
     public IReadOnlyList<Field> ToFields() => [.. Program(), .. Member(), .. Cluster(), .. Upkeep(), .. Discovery()];
@@ -12,6 +12,7 @@ internal sealed class StartSummary(Settings settings, NodeConfiguration configur
     private static Field[] Program() =>
     [
         new("etcd-version", ProductText.ServerVersion),
+        new("release", NodeVersions.Release),
         new("git-sha", ProductText.Revision),
         new("go-version", "none"),
         new("runtime", ProductText.Runtime),

@@ -37,7 +37,9 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
     private async ValueTask<PlainResponse> AnswerOwnAsync(PlainRequest request, CancellationToken cancelled) =>
         request.Path switch
         {
-            "/version" => request.Method == "GET" ? node.Versions.ToResponse() : PlainResponse.OnlyGet(),
+            "/version" => request.Method == "GET"
+                ? node.Versions.ToResponse().With(NodeVersions.ReleaseHeader, NodeVersions.Release)
+                : PlainResponse.OnlyGet(),
             "/debug/vars" => Variables(),
             _ => await AnswerMetricsAsync(request, cancelled),
         };

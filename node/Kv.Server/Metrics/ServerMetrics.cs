@@ -31,6 +31,9 @@ public sealed class ServerMetrics
         registry.GaugeFamily(
             "etcd_server_go_version", "The .NET runtime version, as a label.", "server_go_version")
             .With(ProductText.Runtime).Set(1);
+        registry.GaugeFamily(
+            "kv_node_build_info", "The release and the etcd version, as labels.", "release", "etcd_version")
+            .With(NodeVersions.Release, ProductText.ServerVersion).Set(1);
     }
 
     public RoleMetrics Role { get; }

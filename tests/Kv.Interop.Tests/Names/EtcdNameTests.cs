@@ -75,7 +75,8 @@ public sealed class EtcdNameTests : IDisposable
         ProgramRun run = (await Etcd.RunAsync("--version")).MustSucceed();
         ProgramRun real = (await NodeProgram.Etcd35.RunAsync("--version")).MustSucceed();
         const string Values = ": .*";
-        Assert.Equal(Regex.Replace(real.Output, Values, ""), Regex.Replace(run.Output, Values, ""));
+        Assert.Equal(
+            Regex.Replace(real.Output, Values, "") + "kv-node release\n", Regex.Replace(run.Output, Values, ""));
         Assert.Matches(@"^etcd Version: \d+\.\d+\.\d+\n", run.Output);
     }
 

@@ -121,6 +121,15 @@ public sealed class MonitoringEndpointsTests : IDisposable
     }
 
     [Fact]
+    public async Task The_version_page_has_the_release_in_a_header()
+    {
+        PlainResponse answer = await AskAsync("GET", "/version");
+
+        Assert.Contains(("X-Kv-Release", NodeVersions.Release), answer.Headers);
+        Assert.Equal("""{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}"""u8, answer.Body.Span);
+    }
+
+    [Fact]
     public async Task A_wrong_HTTP_method_gets_an_Allow_header()
     {
         PlainResponse answer = await AskAsync("POST", "/version");

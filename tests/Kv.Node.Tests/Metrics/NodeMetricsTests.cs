@@ -64,6 +64,7 @@ public sealed class NodeMetricsTests
             "etcd_mvcc_put_total 0", "etcd_server_has_leader 0", "etcd_server_proposals_failed_total 0",
             "etcd_disk_wal_fsync_duration_seconds_bucket{le=\"8.192\"} 0", "etcd_server_is_learner 0",
             $"etcd_server_version{{server_version=\"{ProductText.ServerVersion}\"}} 1",
+            $"kv_node_build_info{{etcd_version=\"3.7.1\",release=\"{NodeVersions.Release}\"}} 1",
         })
         {
             Assert.Contains($"\n{line}\n", text);
