@@ -1,9 +1,10 @@
 using System.CommandLine;
+using Kv.Primitives;
 using Kv.Replication;
+using Kv.Snapshots;
 using Kv.Storage;
 using Kv.Store;
 using Kv.Tools.DataFiles;
-using Kv.Tools.Restore;
 
 namespace Kv.Tools.Commands;
 

@@ -4,6 +4,7 @@ using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
 using Kv.Primitives;
 using Kv.Replication;
+using Kv.Snapshots;
 using Kv.Storage;
 using Kv.Storage.Pages;
 using Kv.Tools.DataFiles;
@@ -140,8 +141,8 @@ public sealed class NodeCommands
             Description = "maximum revision to hash (default: latest revision)",
         };
         var command = new Command("hashkv", "Prints the KV history hash of a given file") { file, revision };
-        command.SetAction(parsed => Answer(
-            parsed, () => HistoryHash.Run(_disk, parsed.GetRequiredValue(file), parsed.GetValue(revision))));
+        command.SetAction(parsed => Answer(parsed, () => HistoryHashTable.Of(
+            HistoryHash.Compute(_disk, parsed.GetRequiredValue(file), parsed.GetValue(revision)))));
         return command;
     }
 

@@ -1,9 +1,8 @@
 using System.CommandLine;
 using System.Security.Cryptography;
 using Kv.Primitives;
+using Kv.Snapshots;
 using Kv.Storage;
-using Kv.Tools.Restore;
-using Kv.Tools.Snapshots;
 
 namespace Kv.Tools.Commands;
 

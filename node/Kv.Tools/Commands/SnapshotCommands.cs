@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Kv.Primitives;
-using Kv.Tools.Snapshots;
+using Kv.Snapshots;
 
 namespace Kv.Tools.Commands;
 

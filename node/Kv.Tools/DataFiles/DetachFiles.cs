@@ -1,4 +1,5 @@
 using System.Text;
+using Kv.Primitives;
 using Kv.Replication;
 using Kv.Storage;
 using Kv.Storage.Pages;

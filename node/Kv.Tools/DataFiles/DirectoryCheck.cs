@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Kv.Ctl.Formats;
+using Kv.Primitives;
 using Kv.Replication;
 using Kv.Storage;
 using Kv.Storage.Log;

@@ -1,3 +1,4 @@
+using Kv.Primitives;
 using Kv.Storage;
 
 namespace Kv.Tools.DataFiles;

@@ -1,4 +1,5 @@
 using Etcdserverpb;
+using Kv.Primitives;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Storage;

@@ -1,6 +1,6 @@
+using Kv.Primitives;
 using Kv.Storage;
 using Kv.Testing;
-using Kv.Tools;
 using Kv.Tools.DataFiles;
 
 namespace Kv.Node.Tests.Cli;

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
+using Kv.Primitives;
+using Kv.Snapshots;
 using Kv.Storage;
 using Kv.Testing;
-using Kv.Tools;
 using Kv.Tools.DataFiles;
-using Kv.Tools.Restore;
 
 namespace Kv.Node.Tests.Cli;
 

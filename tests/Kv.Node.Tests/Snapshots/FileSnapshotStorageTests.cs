@@ -1,7 +1,7 @@
 using System.Text;
+using Kv.Primitives;
+using Kv.Snapshots;
 using Kv.Testing;
-using Kv.Tools;
-using Kv.Tools.Snapshots;
 
 namespace Kv.Node.Tests.Snapshots;
 

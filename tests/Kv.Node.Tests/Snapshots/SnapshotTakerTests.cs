@@ -2,10 +2,10 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Etcdserverpb;
 using Kv.Node.Tests.Cli;
+using Kv.Snapshots;
 using Kv.Storage;
 using Kv.Store;
 using Kv.Testing;
-using Kv.Tools.DataFiles;
 
 namespace Kv.Node.Tests.Snapshots;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Kv.Snapshots;
 
 namespace Kv.Node.Tests.Structure;
 
@@ -32,6 +33,12 @@ public sealed partial class DependencyTests
         Assert.NotEmpty(graph.UsesWhere((from, to) => (from, to) == ("Startup", "Calls")));
         MustBeNone(Server, graph.UsesWhere((from, to) => layers[to] >= layers[from]));
     }
+
+    [Fact]
+    public void The_snapshot_library_does_not_use_the_command_line() =>
+        Assert.DoesNotContain(
+            typeof(ISnapshotStorage).Assembly.GetReferencedAssemblies(),
+            used => used.Name is "System.CommandLine" or "Kv.Ctl" or "Kv.Tools");
 
     [Theory]
     [InlineData("Top? field;", "Top")]

@@ -1,0 +1,157 @@
+using System.Buffers.Binary;
+using System.Text;
+using Kv.Primitives;
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Storage;
+using Kv.Storage.Log;
+using Kv.Storage.Pages;
+using Kv.Storage.Snap;
+using Kv.Store;
+
+namespace Kv.Snapshots;
+
+/// <summary>Creates the data directory for a member of a new cluster from a snapshot. Keys, leases, users and the
+/// version are kept. The membership is replaced, and the new WAL starts with one already applied entry per member.
+/// Every member must restore the same snapshot with the same settings.
+/// <para>The WAL is written last, so a node cannot start on a partly restored directory.</para></summary>
+public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
+{
+    private const ulong FirstTerm = 1;
+    private const int RevisionLength = 17;
+
+    private readonly MemberFiles _files = new(options.DataDirectory, options.WalDirectory);
+    private readonly ClusterMember[] _members = MemberIdentity.ToMembers(options.Members, options.Token);
+
+    public void Run(string snapshot)
+    {
+        if (!disk.FileExists(snapshot))
+            throw new CommandFailedException($"open {snapshot}: no such file or directory");
+        Prepare();
+        SnapshotCopy.Extract(disk, snapshot, _files.PageFile, options.SkipsHashCheck);
+        Finish();
+    }
+
+    /// <summary>Restores from a stream.</summary>
+    /// <param name="snapshot">The bytes of a snapshot file.</param>
+    /// <param name="name">The snapshot's name in error messages.</param>
+    /// <param name="cancelled">Aborts the restore, which leaves the directory unusable.</param>
+    /// <returns>The SHA-256 of the pages, in hexadecimal.</returns>
+    internal async Task<string> RunAsync(Stream snapshot, string name, CancellationToken cancelled)
+    {
+        Prepare();
+        string hash = await SnapshotCopy.ExtractAsync(
+            disk, snapshot, name, _files.PageFile, options.SkipsHashCheck, cancelled);
+        Finish();
+        return hash;
+    }
+
+    private void Prepare()
+    {
+        RefuseIfNotEmpty("data-dir", options.DataDirectory);
+        RefuseIfNotEmpty("wal-dir", _files.Log);
+        disk.CreateDirectory(_files.Snapshots);
+    }
+
+    private void Finish()
+    {
+        RewritePages();
+        SnapDirectory.Save(disk, _files.Snapshots, ToSnapFile());
+        WriteLog();
+    }
+
+    private ulong LastIndex => (ulong)_members.Length;
+
+    private ConfState Conf => ConfState.Empty with { Voters = [.. _members.Select(member => new NodeId(member.Id))] };
+
+    private void RefuseIfNotEmpty(string option, string directory)
+    {
+        if (disk.DirectoryExists(directory) && disk.List(directory).Any(name => name != LogCreation.LostAndFound))
+            throw new CommandFailedException($"{option} \"{directory}\" not empty or could not be read");
+    }
+
+    private void RewritePages()
+    {
+        using var pages = PageFile.Open(disk, _files.PageFile, new PageFileOptions());
+        var report = pages.Verify();
+        if (!report.IsClean)
+            CorruptDataException.Throw($"{_files.PageFile}, page {report.Faults[0].Page}", report.Faults[0].Finding);
+
+        using var write = pages.BeginWrite();
+        var members = Empty(write, "members"u8);
+        Empty(write, "members_removed"u8);
+        foreach (var member in _members)
+            members.Put(Encoding.ASCII.GetBytes(MemberIds.ToText(member.Id)), MemberJson.Encode(member));
+
+        var meta = write.CreateBucketIfMissing("meta"u8);
+        PutNumber(meta, "consistent_index"u8, LastIndex);
+        PutNumber(meta, "term"u8, FirstTerm);
+        meta.Put(ConfStates.Key, ConfStates.ToJson(Conf));
+        if (options.BumpRevision > 0)
+            Bump(pages, write, meta);
+        write.Commit();
+    }
+
+    private static WriteBucket Empty(WriteTransaction write, ReadOnlySpan<byte> name)
+    {
+        write.DeleteBucket(name);
+        return write.CreateBucketIfMissing(name);
+    }
+
+    private static void PutNumber(WriteBucket bucket, ReadOnlySpan<byte> key, ulong number)
+    {
+        Span<byte> value = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64BigEndian(value, number);
+        bucket.Put(key, value);
+    }
+
+    /// <summary>Raises the store's revision by writing an empty row at the new revision. The node completes the
+    /// compaction when it first starts.</summary>
+    private void Bump(PageFile pages, WriteTransaction write, WriteBucket meta)
+    {
+        Span<byte> revision = stackalloc byte[RevisionLength];
+        revision.Clear();
+        BinaryPrimitives.WriteInt64BigEndian(revision, 1); // A store that was never written to is at revision 1.
+        revision[sizeof(long)] = (byte)'_';
+        using (var read = pages.BeginRead())
+        {
+            // If every key was deleted and compacted, only the compaction still records the revision.
+            if (read.TryOpenBucket("meta"u8, out var old) && old.TryGet("scheduledCompactRev"u8, out var compacted))
+                compacted[..RevisionLength].CopyTo(revision);
+            if (read.TryOpenBucket("key"u8, out var keys))
+            {
+                var cursor = keys.OpenCursor();
+                if (cursor.SeekLast())
+                    cursor.Key[..RevisionLength].CopyTo(revision);
+            }
+        }
+
+        long last = BinaryPrimitives.ReadInt64BigEndian(revision);
+        BinaryPrimitives.WriteInt64BigEndian(revision, checked(last + options.BumpRevision));
+        write.CreateBucketIfMissing("key"u8).Put(revision, []);
+        revision[(sizeof(long) + 1)..].Clear();
+        meta.Put("scheduledCompactRev"u8, revision);
+    }
+
+    private SnapFile ToSnapFile() => new(
+        LastIndex, FirstTerm, ConfStates.ToLog(Conf), V2StoreJson.Encode(_members, removed: [], version: ""));
+
+    private void WriteLog()
+    {
+        ulong self = _members.Single(member => member.Name == options.Name).Id;
+        ulong cluster = MemberIds.OfCluster(_members.Select(member => member.Id));
+        using var log = LogWriter.Create(disk, _files.Log, new LogMetadata(self, cluster), new LogOptions());
+        ulong index = 0;
+        foreach (var member in _members)
+        {
+            byte[] change = ConfChangeCodec.Encode(MemberIdentity.ToChange(member));
+            log.AppendEntry((int)EntryType.ConfChange, FirstTerm, ++index, change);
+        }
+
+        // The vote can be for any member, as long as all members record the same one.
+        log.AppendState(new LogState(FirstTerm, Vote: _members[0].Id, Commit: index));
+        log.AppendSnapshot(new LogSnapshot(index, FirstTerm, ConfStates.ToLog(Conf)));
+        log.Sync();
+        log.Close();
+    }
+}

@@ -1,0 +1,93 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Nodes;
+using Kv.Primitives;
+using Kv.Replication;
+using Kv.Storage;
+
+namespace Kv.Snapshots;
+
+/// <summary>Restores a fetched snapshot in a way that is safe to interrupt and retry. It builds a sibling
+/// <c>.partial</c> directory and renames it once it is complete and synced. An existing data directory is never
+/// changed, so a restarted member keeps its data.</summary>
+public sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<string, long> freeBytesAt)
+{
+    /// <summary>A file in the data directory that records which snapshot it was restored from.</summary>
+    public const string MarkerName = "restored-from.json";
+
+    /// <summary>Disk space for the WAL, which preallocates the current segment and the next one.</summary>
+    private const long LogBytes = 2 * 64_000_000;
+
+    private readonly string _data = Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.DataDirectory));
+
+    private string Partial => _data + ".partial";
+
+    /// <param name="from">The snapshot's display name.</param>
+    /// <param name="open">Opens the snapshot and returns its content and, if known, its length.</param>
+    /// <param name="cancelled">Aborts the restore. The next run starts over.</param>
+    /// <returns>False if the data directory already exists.</returns>
+    /// <exception cref="CommandFailedException">The snapshot is invalid, or there is not enough disk space.
+    /// </exception>
+    public async Task<bool> RunAsync(
+        string from, Func<Task<(Stream Content, long? Bytes)>> open, CancellationToken cancelled)
+    {
+        if (options.WalDirectory.Length > 0)
+            throw new CommandFailedException("--wal-dir cannot be used with --from");
+        if (disk.DirectoryExists(_data) && disk.List(_data).Count > 0)
+            return false;
+
+        string parent = Path.GetDirectoryName(_data)!;
+        disk.CreateDirectory(parent);
+        if (disk.DirectoryExists(Partial))
+            disk.DeleteDirectory(Partial);
+
+        (Stream content, long? bytes) = await open();
+        await using (content)
+        {
+            DiskSpaceCheck.Require(freeBytesAt(parent), (bytes ?? 0) + LogBytes, parent);
+            disk.CreateDirectory(Partial);
+            await using var hashed = new HashedStream(content);
+            string hash = await new SnapshotRestore(disk, options with { DataDirectory = Partial })
+                .RunAsync(hashed, from, cancelled);
+            RequireExpectedHash(from, hashed.TakeHash());
+            WriteMarker(from, hash);
+        }
+
+        var files = new MemberFiles(Partial);
+        foreach (string directory in new[]
+            { files.Log, files.Snapshots, Path.GetDirectoryName(files.Snapshots)!, Partial })
+        {
+            disk.SyncDirectory(directory);
+        }
+
+        if (disk.DirectoryExists(_data))
+            disk.DeleteDirectory(_data); // it is empty
+        disk.Rename(Partial, _data);
+        disk.SyncDirectory(parent);
+        return true;
+    }
+
+    /// <summary>Checks that this is the requested snapshot. The embedded checksum cannot prove that, because the file
+    /// may have been replaced by another valid snapshot.</summary>
+    private void RequireExpectedHash(string from, string sha256)
+    {
+        if (options.Sha256.Length > 0 && options.Sha256 != sha256)
+        {
+            throw new CommandFailedException(
+                $"{from} is not the requested snapshot: its sha256 is {sha256}, expected {options.Sha256}");
+        }
+    }
+
+    private void WriteMarker(string from, string hash)
+    {
+        var text = new JsonObject
+        {
+            ["from"] = from,
+            ["sha256"] = hash,
+            ["bumpRevision"] = options.BumpRevision.ToString(CultureInfo.InvariantCulture),
+        };
+        using IFile marker = disk.Open(Path.Combine(Partial, MarkerName), FileAccessMode.Create);
+        marker.Write(0, Encoding.UTF8.GetBytes(text.ToJsonString() + "\n"));
+        marker.Sync();
+    }
+}
