@@ -12,6 +12,9 @@ public sealed partial class TidyTests
     private const int MethodLinesMax = 60;
     private const int FlatSwitchCasesMin = 10;
 
+    /// <summary>Exempt from the bans, because it lists them.</summary>
+    private const string ThisFile = "tests/Kv.Node.Tests/TidyTests.cs";
+
     private static readonly string[] Folders = ["node", "operator", "tests"];
 
     /// <summary>async is banned in these folders, because their code must be deterministic or is owned by a single
@@ -19,44 +22,20 @@ public sealed partial class TidyTests
     private static readonly string[] Pure =
         ["node/Kv.Raft/", "node/Kv.Storage/", "node/Kv.Store/", "node/Kv.Replication/"];
 
+    /// <summary>Banned syntax and text. Banned APIs are listed in tests/banned and fail the build.</summary>
     private static readonly (string Folder, string Banned, string Instead)[] Bans =
     [
-        ("", "Thread.Sleep(", "wait for the event itself"),
         ("", "async void", "async Task, awaited by its owner"),
         ("", "#region", "a smaller type"),
-        ("", "CreateUnbounded", "a bound and what to do when it is reached"),
         ("", "new BlockingCollection<byte[]>()", "a bound and what to do when it is reached"),
         ("", "../shared", "a copy of what the test needs, in tests/"),
         ("", "nuget.org", "what the machine is set up to restore from"),
-        ("", "Random.Shared", "an injected Random: a run must be repeatable"),
-        ("node/", "DateTime.Now", "a TimeProvider"),
-        ("node/", "DateTime.UtcNow", "a TimeProvider"),
-        ("node/", "DateTimeOffset.Now", "a TimeProvider"),
-        ("node/", "DateTimeOffset.UtcNow", "a TimeProvider"),
         ("node/", "_ = Task.Run(", "a lane, or a task that its owner awaits"),
-        ("tests/", "Task.Delay(", "the event itself, with a deadline"),
         .. Pure.SelectMany(folder => new[]
         {
             (folder, " async ", "a call that returns; async is for sockets"),
             (folder, "await ", "a call that returns; async is for sockets"),
-            (folder, "Task.Run(", "a lane"),
-            (folder, "Task.Delay(", "a tick"),
-            (folder, "Guid.NewGuid", "an id made before the proposal, so that every node has the same"),
-            (folder, "Stopwatch", "a measure taken by whoever owns the thread"),
         }),
-    ];
-
-    /// <summary>Exemptions from the bans, each with its reason.</summary>
-    private static readonly (string Path, string Banned, string Reason)[] Exceptions =
-    [
-        ("tests/Kv.Node.Tests/TidyTests.cs", "", "names what it bans"),
-        ("node/Kv.Storage/LargeFileDeleter.cs", "Thread.Sleep(", "nothing is waited for: others are to have the disk"),
-        ("node/Kv.Server/Boot/OpenedMember.cs", "Thread.Sleep(", "a compaction pauses so that writes get the lock"),
-        ("tests/Kv.Interop.Tests/Chaos/FaultProxy.cs", "Task.Delay(", "a link that is cut lasts until the proxy stops"),
-        ("tests/Kv.Interop.Tests/Chaos/Pump.cs", "Task.Delay(", "how slow a link is is its fault"),
-        ("tests/Kv.Interop.Tests/Chaos/Flow.cs", "Task.Delay(", "how slow a link is is its fault"),
-        ("tests/Kv.Interop.Tests/Chaos/ChaosTests.cs", "Task.Delay(", "how long a fault lasts is part of it"),
-        ("tests/Kv.Interop.Tests/Sessions/ClusterSessionTests.cs", "Task.Delay(", "etcd goes by a member's age"),
     ];
 
     private static readonly string[] Generators =
@@ -81,8 +60,8 @@ public sealed partial class TidyTests
 
     [Theory]
     [InlineData("node/Kv.Raft/A.cs", "    public async Task StepAsync()")]
-    [InlineData("node/Kv.Server/A.cs", "        var now = DateTime.UtcNow;")]
-    [InlineData("tests/A.cs", "        Thread.Sleep(5);")]
+    [InlineData("node/Kv.Server/A.cs", "        _ = Task.Run(Serve);")]
+    [InlineData("tests/A.cs", "    private async void Run()")]
     [InlineData("node/Kv.Server/A.cs", "public sealed class LeaseHelper(int x)")]
     [InlineData("node/Kv.Server/A.cs", "internal sealed partial class Server")]
     [InlineData("node/Kv.Server/A.cs", "    #region Fields")]
@@ -126,7 +105,7 @@ public sealed partial class TidyTests
         {
             bool isBanned = path.StartsWith(folder, StringComparison.Ordinal) &&
                 line.Contains(banned, StringComparison.Ordinal);
-            if (isBanned && !IsComment(line) && !IsExcepted(path, banned))
+            if (isBanned && !IsComment(line) && path != ThisFile)
                 yield return $"not '{banned}' but {instead}";
         }
 
@@ -172,9 +151,6 @@ public sealed partial class TidyTests
         lines.Count(line => line.StartsWith("            case ", StringComparison.Ordinal)) >= FlatSwitchCasesMin;
 
     private static bool IsComment(string line) => line.AsSpan().TrimStart().StartsWith("//");
-
-    private static bool IsExcepted(string path, string banned) =>
-        Exceptions.Any(each => each.Path == path && banned.Contains(each.Banned, StringComparison.Ordinal));
 
     private static IEnumerable<(string Path, string[] Lines)> Sources()
     {
