@@ -1,12 +1,16 @@
+using Microsoft.Extensions.Time.Testing;
+
 namespace Kv.Testing;
 
-/// <summary>A clock with timers that the test advances manually.</summary>
-public sealed class ManualTime(DateTimeOffset start) : TimeProvider
+/// <summary>A <see cref="FakeTimeProvider"/> that lets a test wait until the code under test has set a timer. If a test
+/// advanced the clock before that, the timer would not fire.</summary>
+public sealed class ManualTime(DateTimeOffset start) : FakeTimeProvider(start)
 {
-    private readonly Lock _gate = new();
-    private readonly List<ManualTimer> _timers = [];
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<ITimer, (TimeSpan Due, TimeSpan Period)> _schedules = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private long _ticks = start.UtcTicks;
 
     /// <summary>Starts the clock at the Unix epoch.</summary>
     public ManualTime()
@@ -15,21 +19,13 @@ public sealed class ManualTime(DateTimeOffset start) : TimeProvider
     }
 
     /// <summary>The time since the clock's start.</summary>
-    public TimeSpan Elapsed => TimeSpan.FromTicks(GetTimestamp() - start.UtcTicks);
-
-    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-    public override long GetTimestamp() => Volatile.Read(ref _ticks);
-
-    public override DateTimeOffset GetUtcNow() => new(GetTimestamp(), TimeSpan.Zero);
+    public TimeSpan Elapsed => GetUtcNow() - Start;
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        var timer = new ManualTimer(this, () => callback(state));
+        var timer = new ObservedTimer(
+            this, base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan));
         timer.Change(dueTime, period);
-        lock (_gate)
-            _timers.Add(timer);
-        Announce();
         return timer;
     }
 
@@ -37,81 +33,59 @@ public sealed class ManualTime(DateTimeOffset start) : TimeProvider
     /// <returns>The longest such remaining time.</returns>
     public async Task<TimeSpan> WaitForTimerAsync(TimeSpan least, TimeSpan most)
     {
-        var deadline = TimeSpan.FromSeconds(60);
         while (true)
         {
             Task changed;
-            lock (_gate)
+            lock (_lock)
             {
                 changed = _changed.Task;
-                long now = GetTimestamp();
-                long[] remaining =
-                    [.. _timers.Select(timer => timer.Due - now).Where(due => due >= least.Ticks && due < most.Ticks)];
-                if (remaining.Length > 0)
-                    return TimeSpan.FromTicks(remaining.Max());
+                TimeSpan? longest = _schedules.Values.Select(Remaining).Where(due => due >= least && due < most).Max();
+                if (longest is not null)
+                    return longest.Value;
             }
 
-            await changed.WaitAsync(deadline);
+            await changed.WaitAsync(Deadline);
         }
     }
 
-    /// <summary>Advances the clock and fires due timers in order.</summary>
-    public void Advance(TimeSpan time)
+    /// <summary>The time until a timer fires next; null if it has fired and does not repeat.</summary>
+    private TimeSpan? Remaining((TimeSpan Due, TimeSpan Period) schedule)
     {
-        long end = GetTimestamp() + time.Ticks;
-        while (NextDue() is { } timer && timer.Due <= end)
-        {
-            Volatile.Write(ref _ticks, Math.Max(GetTimestamp(), timer.Due));
-            timer.Fire();
-        }
-
-        Volatile.Write(ref _ticks, end);
+        TimeSpan left = schedule.Due - Elapsed;
+        if (left > TimeSpan.Zero)
+            return left;
+        return schedule.Period > TimeSpan.Zero
+            ? schedule.Period + TimeSpan.FromTicks(left.Ticks % schedule.Period.Ticks)
+            : null;
     }
 
-    private void Announce()
+    private void Record(ITimer timer, (TimeSpan Due, TimeSpan Period)? schedule)
     {
-        TaskCompletionSource changed;
-        lock (_gate)
+        lock (_lock)
         {
-            changed = _changed;
+            if (schedule is null)
+                _schedules.Remove(timer);
+            else
+                _schedules[timer] = schedule.Value;
+            _changed.SetResult();
             _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         }
-
-        changed.SetResult();
     }
 
-    private ManualTimer? NextDue()
+    private sealed class ObservedTimer(ManualTime time, ITimer timer) : ITimer
     {
-        lock (_gate)
-            return _timers.MinBy(timer => timer.Due);
-    }
-
-    private sealed class ManualTimer(ManualTime time, Action callback) : ITimer
-    {
-        private TimeSpan _period;
-
-        public long Due { get; private set; } = long.MaxValue;
-
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            Due = dueTime == Timeout.InfiniteTimeSpan ? long.MaxValue : time.GetTimestamp() + dueTime.Ticks;
-            _period = period;
-            time.Announce();
-            return true;
-        }
-
-        public void Fire()
-        {
-            bool repeats = _period > TimeSpan.Zero;
-            Due = repeats ? Due + _period.Ticks : long.MaxValue;
-            callback();
+            TimeSpan due = time.Elapsed + dueTime;
+            bool isChanged = timer.Change(dueTime, period);
+            time.Record(this, isChanged && dueTime != Timeout.InfiniteTimeSpan ? (due, period) : null);
+            return isChanged;
         }
 
         public void Dispose()
         {
-            Due = long.MaxValue;
-            lock (time._gate)
-                time._timers.Remove(this);
+            timer.Dispose();
+            time.Record(this, schedule: null);
         }
 
         public ValueTask DisposeAsync()
