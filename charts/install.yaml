@@ -16,7 +16,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -33,7 +33,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
 automountServiceAccountToken: false
 ---
 apiVersion: apiextensions.k8s.io/v1
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
   name: kvclusters.kvoperator.io
 spec:
   group: kvoperator.io
@@ -1154,7 +1154,7 @@ spec:
                     type: boolean
                     default: true
               version:
-                description: "Release of kv-node to run, such as 1.2.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
+                description: "Release of kv-node to run, such as 10.2.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
                 type: string
                 minLength: 1
                 maxLength: 64
@@ -1344,7 +1344,7 @@ spec:
                       description: Why the member entered its current phase.
                       type: string
                     release:
-                      description: kv-node release that the member last reported. Releases before 1.2.0 report none.
+                      description: kv-node release that the member last reported. Releases before 10.2.0 report none.
                       type: string
                     restartedAt:
                       description: Time when the operator last restarted the member.
@@ -1462,7 +1462,7 @@ spec:
                     description: Name of the surviving member that the cluster is rebuilt from.
                     type: string
               release:
-                description: Lowest kv-node release among the members. Absent if a member runs a release before 1.2.0.
+                description: Lowest kv-node release among the members. Absent if a member runs a release before 10.2.0.
                 type: string
               replacingSince:
                 description: Time when the operator began to replace a failed member. Unset once the replacement votes.
@@ -1564,7 +1564,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
   name: kvsnapshots.kvoperator.io
 spec:
   group: kvoperator.io
@@ -1821,7 +1821,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -1837,7 +1837,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -1852,7 +1852,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
 rules:
   - apiGroups:
     - kvoperator.io
@@ -2029,7 +2029,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -2047,7 +2047,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -2067,7 +2067,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -2085,7 +2085,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
 spec:
   selector:
     app.kubernetes.io/name: "kv-operator"
@@ -2102,7 +2102,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "10.2.0"
 spec:
   replicas: 1
   revisionHistoryLimit: 3
@@ -2136,7 +2136,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: kv-operator
-          image: kvoperator/kv-operator:1.2.0
+          image: kvoperator/kv-operator:10.2.0
           imagePullPolicy: IfNotPresent
           args:
             - --health-address=0.0.0.0:8081
@@ -2145,7 +2145,7 @@ spec:
             - --leader-elect=true
             - --lease-namespace=kv-operator
             - --image-repository=kvoperator/kv-node
-            - --default-version=1.2.0
+            - --default-version=10.2.0
             - --member-address=0.0.0.0
             - --cluster-domain=cluster.local
             - --workers=8

@@ -10,7 +10,7 @@ public sealed record NodeVersions(string Server, string Cluster, string Storage)
     /// <summary>The header of <c>/version</c> on the client port that holds <see cref="Release"/>.</summary>
     public const string ReleaseHeader = "X-Kv-Release";
 
-    /// <summary>The release of kv-node, such as <c>1.2.0</c>. Several releases can implement the same etcd version.
+    /// <summary>The release of kv-node, such as <c>10.2.0</c>. Several releases can implement the same etcd version.
     /// </summary>
     public static string Release { get; } =
         typeof(NodeVersions).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;

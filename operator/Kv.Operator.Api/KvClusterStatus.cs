@@ -41,7 +41,7 @@ public sealed class KvClusterStatus : ApiModel
     [Description("etcd version that the members report. If they run different versions, this is the lowest one.")]
     public string? Version { get; set; }
 
-    [Description("Lowest kv-node release among the members. Absent if a member runs a release before 1.2.0.")]
+    [Description("Lowest kv-node release among the members. Absent if a member runs a release before 10.2.0.")]
     public string? Release { get; set; }
 
     [Description("Lowest storage version that the members report. Empty if no member has reported one.")]
@@ -154,7 +154,7 @@ public sealed class KvMemberStatus : ApiModel
     [Description("etcd version that the member last reported.")]
     public string? Version { get; set; }
 
-    [Description("kv-node release that the member last reported. Releases before 1.2.0 report none.")]
+    [Description("kv-node release that the member last reported. Releases before 10.2.0 report none.")]
     public string? Release { get; set; }
 
     [Description("Approximate size of the database file, in bytes. Updated when it changes by more than 10%.")]

@@ -3,6 +3,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Grpc;
+using Kv.Primitives;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Consensus;
@@ -27,6 +28,7 @@ internal sealed class MaintenanceGrpcService(
     string version) : Maintenance.MaintenanceBase
 {
     private const int SnapshotPieceBytes = 64 * 1024;
+    private const string ReleaseHeader = "kv-release";
 
     private readonly OneAtATime _hashes = new();
     private readonly OneAtATime _defragmentations = new();
@@ -44,9 +46,13 @@ internal sealed class MaintenanceGrpcService(
         return response;
     }
 
-    public override Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
+    public override async Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
     {
         gate.RequireUser(context);
+
+        // Only a caller that asks gets the release, so that all others see etcd's headers.
+        if (context is GrpcCall call && call.TryGetHeader(ReleaseHeader, out _))
+            await context.WriteResponseHeadersAsync(new() { { ReleaseHeader, NodeVersions.Release } });
         ReplicaView view = leadership.View;
         TermView now = view.Now;
         var response = new StatusResponse
@@ -73,7 +79,7 @@ internal sealed class MaintenanceGrpcService(
         if (quota.Memory is { IsMemoryFull: true })
             response.Errors.Add(NodeHealth.MemoryFull);
         response.Errors.AddRange(store.Alarms.Texts());
-        return Task.FromResult(response);
+        return response;
     }
 
     public override async Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context)

@@ -215,10 +215,12 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         CallInvoker invoker = channels.For(member);
         Task<IReadOnlyList<MemberListItem>?> list = ListAsync(invoker, options);
         Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, stop);
+        const string ReleaseHeader = "kv-release";
+        CallOptions asking = options.WithHeaders([.. options.Headers ?? [], new(ReleaseHeader, "?")]);
         using AsyncUnaryCall<StatusResponse> call =
-            new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options);
+            new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), asking);
         StatusResponse status = await call;
-        string release = (await call.ResponseHeadersAsync).GetValue("kv-release") ?? "";
+        string release = (await call.ResponseHeadersAsync).GetValue(ReleaseHeader) ?? "";
         return ReportOf(member, status, release, await version, await list);
     }
 

@@ -123,7 +123,7 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
 
     public string Version { get; init; } = "";
 
-    /// <summary>The kv-node release; empty for etcd and for releases before 1.2.0.</summary>
+    /// <summary>The kv-node release; empty for etcd and for releases before 10.2.0.</summary>
     public string Release { get; init; } = "";
 
     /// <summary>The cluster version; empty if not reported.</summary>

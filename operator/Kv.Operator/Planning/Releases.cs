@@ -1,10 +1,11 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>The project's release numbers. An image tag is either a release, such as 1.2.0, or the etcd version that
+/// <summary>The project's release numbers. An image tag is either a release, such as 10.2.0, or the etcd version that
 /// the image reports, such as 3.7.1. The major version tells them apart.</summary>
 public static class Releases
 {
-    private const int EtcdMajor = 3;
+    // Above etcd's versions, because a chart 3.7.1 exists and Helm takes the highest version for the newest.
+    private const int FirstMajor = 10;
 
     /// <summary>The release of this operator.</summary>
     public static string Current { get; } = typeof(Releases).Assembly.GetName().Version!.ToString(3);
@@ -12,12 +13,12 @@ public static class Releases
     /// <summary>The minor releases, the oldest first, and the minor etcd version of each.</summary>
     public static IReadOnlyList<(Version Release, Version Etcd)> Known { get; } =
     [
-        (new(1, 0), new(3, 7)),
-        (new(1, 1), new(3, 7)),
-        (new(1, 2), new(3, 7)),
+        (new(10, 0), new(3, 7)),
+        (new(10, 1), new(3, 7)),
+        (new(10, 2), new(3, 7)),
     ];
 
-    public static bool IsRelease(Version tag) => tag.Major < EtcdMajor;
+    public static bool IsRelease(Version tag) => tag.Major >= FirstMajor;
 
     /// <summary>The release in an image's tag; null if the tag is not a release.</summary>
     public static Version? OfImage(string image) => VersionSteps.OfImage(image) is { } tag && IsRelease(tag)

@@ -54,6 +54,7 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
         foreach (NodeProcess member in members)
             await cluster.KillAsync(member.Settings.Name);
         Assert.All(await Task.WhenAll(alarms), alarm => Assert.True(alarm is null, alarm));
+        Assert.DoesNotContain(0, await renewing);
         await using TestCluster again =
             await TestCluster.ResumeAsync(NodeProgram.Ours, members.Select(member => member.Settings));
         foreach (string name in again.Nodes.Keys)

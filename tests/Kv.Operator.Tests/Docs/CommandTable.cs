@@ -62,6 +62,8 @@ internal static class CommandTable
         ("dotnet artifacts/bin/Kv.Node.Tests", Verification.Not("tests/run.sh runs these tests")),
         ("tests/tools/regenerate.sh", Verification.Not("it rewrites the files that the tests compare")),
         ("kubectl delete pod kv-operator", Verification.Not("it prepares a session in a debugger")),
+        ("tests/tools/fuzz.sh", Verification.Not("it takes minutes; FuzzTests runs the same targets briefly")),
+        ("source tests/quick-start.sh", Verification.Followed),
         ("tests/run.sh", Verification.Not("it runs this very test")),
         ("tests/Kv.Simulation.Tests/mutations.sh", Verification.Not("it takes hours")),
         ("tests/Kv.Benchmarks", Verification.Not(Benchmark)),

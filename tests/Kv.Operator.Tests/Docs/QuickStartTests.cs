@@ -14,11 +14,9 @@ public sealed class QuickStartTests : IDisposable
     private const string InSandbox =
         """
         ln -s "$PWD/docs" "$KV_FOLDER/docs"
+        ln -s "$PWD/tests" "$KV_FOLDER/tests"
         cd "$KV_FOLDER"
-        dotnet() {
-          [ "${*:1:4}" = "run --project tests/Kv.Sandbox --" ]
-          "$KV_PROGRAM" "${@:5}"
-        }
+        export KV_SANDBOX_PROGRAM=$KV_PROGRAM
         """;
 
     /// <summary>The node uses etcd's default ports, so it runs in its own network namespace.</summary>

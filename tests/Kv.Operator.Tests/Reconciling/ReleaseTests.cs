@@ -10,9 +10,9 @@ namespace Kv.Operator.Tests.Reconciling;
 public sealed class ReleaseTests
 {
     [Theory]
-    [InlineData("3.7.1", "1.2.0", "1.2.0")]
-    [InlineData("1.2.0", "1.2.1", "1.2.1")]
-    [InlineData("1.2.0", "3.7.1", null)]
+    [InlineData("3.7.1", "10.2.0", "10.2.0")]
+    [InlineData("10.2.0", "10.2.1", "10.2.1")]
+    [InlineData("10.2.0", "3.7.1", null)]
     public async Task A_change_of_release_is_an_upgrade_with_a_snapshot(string from, string to, string? release)
     {
         using Harness harness = await SettledAsync(from);
@@ -33,8 +33,8 @@ public sealed class ReleaseTests
     public async Task A_rollback_halfway_takes_no_second_snapshot()
     {
         using Harness harness = await SettledAsync("3.7.1");
-        harness.Change(cluster => cluster.Spec.Version = "1.2.0");
-        await harness.StepUntilAsync(() => TagsOf(harness).Contains("1.2.0"));
+        harness.Change(cluster => cluster.Spec.Version = "10.2.0");
+        await harness.StepUntilAsync(() => TagsOf(harness).Contains("10.2.0"));
 
         harness.Change(cluster => cluster.Spec.Version = "3.7.1");
         await harness.SettleAsync();

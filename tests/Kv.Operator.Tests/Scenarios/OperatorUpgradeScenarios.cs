@@ -48,7 +48,7 @@ public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHe
         if (Earlier is null)
             await Task.WhenAll(_clusters.Select(RecreatePodsAsEarlierAsync));
 
-        // Only release 1.0.0 leaves the peer ports open.
+        // Only release 10.0.0 leaves the peer ports open.
         bool areOpen = await PeerPort.AnswersAsync(_clusters[0].Serving()[0]);
         Assert.True(areOpen || Earlier is not null);
         foreach (ScenarioCluster cluster in _clusters[1..Issuers.Length])

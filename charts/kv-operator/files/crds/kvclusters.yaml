@@ -1112,7 +1112,7 @@ spec:
                     type: boolean
                     default: true
               version:
-                description: "Release of kv-node to run, such as 1.2.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
+                description: "Release of kv-node to run, such as 10.2.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
                 type: string
                 minLength: 1
                 maxLength: 64
@@ -1302,7 +1302,7 @@ spec:
                       description: Why the member entered its current phase.
                       type: string
                     release:
-                      description: kv-node release that the member last reported. Releases before 1.2.0 report none.
+                      description: kv-node release that the member last reported. Releases before 10.2.0 report none.
                       type: string
                     restartedAt:
                       description: Time when the operator last restarted the member.
@@ -1420,7 +1420,7 @@ spec:
                     description: Name of the surviving member that the cluster is rebuilt from.
                     type: string
               release:
-                description: Lowest kv-node release among the members. Absent if a member runs a release before 1.2.0.
+                description: Lowest kv-node release among the members. Absent if a member runs a release before 10.2.0.
                 type: string
               replacingSince:
                 description: Time when the operator began to replace a failed member. Unset once the replacement votes.
